@@ -8,46 +8,62 @@ use crate::edn::Value;
 use crate::generator::{Access, AnyThread, Invocation, Stagger, Stream};
 use crate::seed::ChaCha8Rng;
 
-/// Reads the result of an operation from the reply.
-type Read = fn(&mut Fields<'_>) -> Result<Value, Malformed>;
+/// A function that extracts the result of an operation from the reply.
+type ResultParser = fn(&mut Fields<'_>) -> Result<Value, Malformed>;
 
-/// An operation that consists of one request. The request's type is the operation's function.
+/// An operation that consists of one request. The request's `type` is the operation's name, `f`.
 pub(super) struct Call {
     f: &'static str,
     /// The request field that carries the operation's value.
     field: Option<&'static str>,
-    /// Reads the result. If `None`, the completion has the invocation's value.
-    result: Option<Read>,
+    /// Extracts the result from the reply. If this is `None`, the completion repeats the value of the invocation.
+    parse_result: Option<ResultParser>,
 }
 
 impl Call {
     /// Describes a request that carries the operation's value in `field`, and whose reply is only an acknowledgement.
     pub const fn write(f: &'static str, field: &'static str) -> Call {
-        let (field, result) = (Some(field), None);
-        Call { f, field, result }
+        let (field, parse_result) = (Some(field), None);
+        Call {
+            f,
+            field,
+            parse_result,
+        }
     }
 
     /// Describes a request that has no fields, and whose reply carries the result.
-    pub const fn read(f: &'static str, result: Read) -> Call {
-        let (field, result) = (None, Some(result));
-        Call { f, field, result }
+    pub const fn read(f: &'static str, parse_result: ResultParser) -> Call {
+        let (field, parse_result) = (None, Some(parse_result));
+        Call {
+            f,
+            field,
+            parse_result,
+        }
     }
 
     /// Describes a request that carries the operation's value in `field`, and whose reply carries the result.
-    pub const fn exchange(f: &'static str, field: &'static str, result: Read) -> Call {
-        let (field, result) = (Some(field), Some(result));
-        Call { f, field, result }
+    pub const fn exchange(
+        f: &'static str,
+        field: &'static str,
+        parse_result: ResultParser,
+    ) -> Call {
+        let (field, parse_result) = (Some(field), Some(parse_result));
+        Call {
+            f,
+            field,
+            parse_result,
+        }
     }
 }
 
-/// A client for operations whose value is a map. Each entry except `node` becomes a field of the request. The function
-/// `A` reads the result fields from the reply, and the client adds them to the map.
-pub(super) struct ByFields<A>(pub A);
+/// A client for operations whose value is a map. Each map entry except `node` becomes a field of the request. The
+/// wrapped function parses the result fields of the reply, and the client adds those fields to the map.
+pub(super) struct MapClient<P>(pub P);
 
-/// The result fields to add to an operation's value.
-pub(super) type Answer = Result<Vec<(&'static str, Value)>, Malformed>;
+/// The result fields to add to an operation's value, or an error if the reply is malformed.
+pub(super) type ResultFields = Result<Vec<(&'static str, Value)>, Malformed>;
 
-impl<A: Fn(&str, &mut Fields<'_>) -> Answer> Client for ByFields<A> {
+impl<P: Fn(&str, &mut Fields<'_>) -> ResultFields> Client for MapClient<P> {
     fn invoke(&mut self, invocation: &Invocation) -> Step {
         let mut request = json!({ "type": invocation.f });
         for (key, value) in invocation.value.as_map().into_iter().flatten() {
@@ -61,29 +77,29 @@ impl<A: Fn(&str, &mut Fields<'_>) -> Answer> Client for ByFields<A> {
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
         let mut fields = Fields::of(body, &format!("{}_ok", invocation.f))?;
-        let answer = (self.0)(&invocation.f, &mut fields)
+        let result_fields = (self.0)(&invocation.f, &mut fields)
             .map_err(|Malformed(problem)| Malformed(format!("{problem}: {body}")))?;
         fields.end()?;
         let mut value = invocation.value.clone();
         if let Value::Map(entries) = &mut value {
-            let answer = answer.into_iter();
-            entries.extend(answer.map(|(name, value)| (Value::keyword(name), value)));
+            let result_fields = result_fields.into_iter();
+            entries.extend(result_fields.map(|(name, value)| (Value::keyword(name), value)));
         }
         Ok(Step::Ok(value))
     }
 }
 
 /// The table of a workload's operations, which also serves as its client.
-pub(super) struct Calls(pub &'static [Call]);
+pub(super) struct CallTable(pub &'static [Call]);
 
-impl Calls {
-    fn of(&self, f: &str) -> Option<&'static Call> {
+impl CallTable {
+    fn find(&self, f: &str) -> Option<&'static Call> {
         self.0.iter().find(|call| call.f == f)
     }
 
-    /// Returns the operation whose client sends this request.
+    /// Converts a request into the equivalent operation, or returns `None` if the request matches no table entry.
     pub fn operation(&self, request: &Json) -> Option<Invocation> {
-        let call = self.of(request["type"].as_str()?)?;
+        let call = self.find(request["type"].as_str()?)?;
         let value = match call.field {
             Some(field) => Value::from_json(request.get(field)?),
             None => Value::Nil,
@@ -92,10 +108,10 @@ impl Calls {
     }
 }
 
-impl Client for Calls {
+impl Client for CallTable {
     fn invoke(&mut self, invocation: &Invocation) -> Step {
         let mut request = json!({ "type": invocation.f });
-        if let Some(field) = self.of(&invocation.f).and_then(|call| call.field) {
+        if let Some(field) = self.find(&invocation.f).and_then(|call| call.field) {
             request[field] = invocation.value.to_json();
         }
         Step::Call(request)
@@ -103,8 +119,8 @@ impl Client for Calls {
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
         let mut fields = Fields::of(body, &format!("{}_ok", invocation.f))?;
-        let value = match self.of(&invocation.f).and_then(|call| call.result) {
-            Some(result) => result(&mut fields)?,
+        let value = match self.find(&invocation.f).and_then(|call| call.parse_result) {
+            Some(parse_result) => parse_result(&mut fields)?,
             None => invocation.value.clone(),
         };
         fields.end()?;
@@ -112,27 +128,36 @@ impl Client for Calls {
     }
 }
 
-/// Returns phases that run `stream` on any free thread, and then a final read on every thread.
-pub(super) fn with_final_reads(settings: &Settings, stream: impl Stream + 'static) -> Phases {
+/// Returns a main phase that runs the operations from `stream` on any free thread, and a final phase in which every
+/// thread reads once.
+pub(super) fn phases_with_final_reads(
+    settings: &Settings,
+    stream: impl Stream + 'static,
+) -> Phases {
     let read = Invocation::new("read", Value::Nil).with("final?", true);
     Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
         .then(FinalPhase::once_per_thread(read))
 }
 
-/// Returns phases with an even mix of reads and writes of 0, 1, 2, …, and then a final read on every thread.
-pub(super) fn growing_set(settings: &Settings, write: &'static str) -> Phases {
+/// Returns the phases of a set workload. The main phase is an even mix of reads and `write_function` operations, which
+/// add the elements 0, 1, 2, and so on. In the final phase, every thread reads the set once.
+pub(super) fn set_phases(settings: &Settings, write_function: &'static str) -> Phases {
     let mut values = 0_u64..;
-    let stream = move |rng: &mut ChaCha8Rng| match rng.random::<bool>() {
-        true => Invocation::new(write, values.next()),
-        false => Invocation::new("read", Value::Nil),
+    let stream = move |rng: &mut ChaCha8Rng| {
+        if rng.random::<bool>() {
+            Invocation::new(write_function, values.next())
+        } else {
+            Invocation::new("read", Value::Nil)
+        }
     };
-    with_final_reads(settings, stream)
+    phases_with_final_reads(settings, stream)
 }
 
-/// Returns a read of a set, or a write of the value. The key of the access is ignored, because a set has no keys.
-pub(super) fn set_probe(access: Access, write: &'static str) -> Invocation {
+/// Converts the adversary's access into a set read or a `write_function` operation. The key is ignored, because a set
+/// has no keys.
+pub(super) fn set_probe(access: Access, write_function: &'static str) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),
-        Access::Write(_, value) => Invocation::new(write, value),
+        Access::Write(_, value) => Invocation::new(write_function, value),
     }
 }

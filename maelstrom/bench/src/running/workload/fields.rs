@@ -17,11 +17,11 @@ impl fmt::Display for Malformed {
     }
 }
 
-/// A reader for the fields of a reply. The client takes each expected field, and any remaining field is an error. This
-/// alerts the author of a node that replies with the wrong fields.
+/// A reader for the fields of a reply. The client takes each field that it expects, and any field that is left over is
+/// an error. This way, a node's author finds out if the node replies with the wrong fields.
 pub struct Fields<'a> {
     body: &'a Map<String, Json>,
-    taken: Vec<&'static str>,
+    taken_fields: Vec<&'static str>,
 }
 
 impl<'a> Fields<'a> {
@@ -31,9 +31,12 @@ impl<'a> Fields<'a> {
             .as_object()
             .ok_or_else(|| Malformed(format!("{body} is not an object")))?;
         match body.get("type").and_then(Json::as_str) {
-            Some(found) if found == reply_type => {}
+            Some(actual_type) if actual_type == reply_type => {}
             _ => {
-                let text = format!("expected a reply of type {reply_type}, got {}", json(body));
+                let text = format!(
+                    "expected a reply of type {reply_type}, got {}",
+                    to_json_string(body)
+                );
                 return Err(Malformed(text));
             }
         }
@@ -42,25 +45,27 @@ impl<'a> Fields<'a> {
         }
         Ok(Fields {
             body,
-            taken: vec!["type", "in_reply_to", "msg_id"],
+            taken_fields: vec!["type", "in_reply_to", "msg_id"],
         })
     }
 
     /// Takes the field `name`.
     pub fn take(&mut self, name: &'static str) -> Result<&'a Json, Malformed> {
-        self.taken.push(name);
+        self.taken_fields.push(name);
         self.body.get(name).ok_or_else(|| {
-            let others = self.body.keys().map(String::as_str);
-            let others = others.filter(|key| !self.taken.contains(key));
-            let reply = json(self.body);
-            Malformed(match similar(name, others).first() {
-                Some(wrong) => format!("field {wrong} must be called {name} in {reply}"),
+            let remaining_keys = self.body.keys().map(String::as_str);
+            let remaining_keys = remaining_keys.filter(|key| !self.taken_fields.contains(key));
+            let reply = to_json_string(self.body);
+            Malformed(match similar(name, remaining_keys).first() {
+                Some(misspelling) => {
+                    format!("field {misspelling} must be called {name} in {reply}")
+                }
                 None => format!("field {name} is missing in {reply}"),
             })
         })
     }
 
-    /// Takes the field `name` as a history value.
+    /// Takes the field `name`, which may have any type, and converts it to EDN for the history.
     pub fn take_any(&mut self, name: &'static str) -> Result<Value, Malformed> {
         self.take(name).map(Value::from_json)
     }
@@ -73,19 +78,19 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Takes the field `name`, which must be one of the strings in `words`.
+    /// Takes the field `name`, which must be one of the strings in `allowed_values`.
     pub(super) fn take_one_of(
         &mut self,
         name: &'static str,
-        words: &[impl AsRef<str>],
+        allowed_values: &[impl AsRef<str>],
     ) -> Result<Value, Malformed> {
         let value = self.take(name)?;
-        let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
-        match value.as_str().filter(|word| words.contains(word)) {
-            Some(word) => Ok(word.into()),
+        let allowed_values: Vec<&str> = allowed_values.iter().map(AsRef::as_ref).collect();
+        match value.as_str().filter(|text| allowed_values.contains(text)) {
+            Some(text) => Ok(text.into()),
             None => Err(Malformed(format!(
                 "{name} must be one of {}, not {value}",
-                words.join(", ")
+                allowed_values.join(", ")
             ))),
         }
     }
@@ -98,7 +103,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Takes the field `name`, which must be an object. Unlike a list, it cannot be `null`.
+    /// Takes the field `name`, which must be an object. Unlike `take_list`, this method rejects `null`.
     pub fn take_object(&mut self, name: &'static str) -> Result<&'a Map<String, Json>, Malformed> {
         let value = self.take(name)?;
         value
@@ -107,7 +112,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Returns the whole reply as a map with keyword keys.
-    pub(super) fn whole(&self) -> Value {
+    pub(super) fn to_keyword_map(&self) -> Value {
         let fields = self.body.iter();
         Value::Map(
             fields
@@ -121,18 +126,18 @@ impl<'a> Fields<'a> {
         match self
             .body
             .keys()
-            .find(|key| !self.taken.contains(&key.as_str()))
+            .find(|key| !self.taken_fields.contains(&key.as_str()))
         {
             None => Ok(()),
             Some(key) => Err(Malformed(format!(
                 "unexpected field {key} in {}",
-                json(self.body)
+                to_json_string(self.body)
             ))),
         }
     }
 }
 
-fn json(body: &Map<String, Json>) -> String {
+fn to_json_string(body: &Map<String, Json>) -> String {
     Json::Object(body.clone()).to_string()
 }
 
@@ -143,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn misspelled_field_is_named_with_its_correct_name() {
+    fn misspelled_field_error_suggests_correct_name() {
         for (field, expected) in [
             ("message", "field message must be called messages in"),
             ("Messages", "field Messages must be called messages in"),

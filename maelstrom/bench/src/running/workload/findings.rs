@@ -1,4 +1,4 @@
-//! Findings, examples and metrics, as shared by the jobs, leader-election and orders checkers.
+//! Reporting helpers shared by the jobs, leader-election and orders checkers.
 
 use std::collections::BTreeMap;
 
@@ -8,64 +8,73 @@ use crate::check::{Contradiction, Figure, Finding, Verdict};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
-/// The anomaly reference. The file is a symlink to `docs/anomalies.md`, so that it is included in this package.
-const REFERENCE: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md"));
+/// The manual page that describes every anomaly. The file is a symlink to `docs/anomalies.md`, so that it is included
+/// in this package.
+const ANOMALY_REFERENCE: &str = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/anomalies.md"));
 
-/// Looks up the descriptions of one workload's anomalies in the reference.
-pub(super) struct Meanings {
+/// Provides the descriptions of one workload's anomalies, which it reads from `ANOMALY_REFERENCE`.
+pub(super) struct AnomalyCatalog {
     workload: &'static str,
 }
 
-impl Meanings {
-    pub const fn of(workload: &'static str) -> Meanings {
-        Meanings { workload }
+impl AnomalyCatalog {
+    pub const fn for_workload(workload: &'static str) -> AnomalyCatalog {
+        AnomalyCatalog { workload }
     }
 
-    /// Adds an anomaly with its description and examples. Does nothing if there are no examples.
-    pub fn add(&self, found: &mut Findings, anomaly: &str, examples: Vec<Example>) {
-        let meaning = self.meaning(anomaly).expect("every anomaly has a meaning");
-        found.add(anomaly, &meaning, examples);
+    /// Adds an anomaly to `findings`, with its description and examples. Does nothing if there are no examples.
+    pub fn report(&self, findings: &mut Findings, anomaly: &str, examples: Vec<Example>) {
+        let description = self
+            .description(anomaly)
+            .expect("every anomaly has a description");
+        findings.add(anomaly, &description, examples);
     }
 
-    /// Returns the first paragraph of an anomaly's section, worded to follow a colon.
-    fn meaning(&self, anomaly: &str) -> Option<String> {
-        let (_, rest) = REFERENCE.split_once(&format!(" [{}]\n", self.workload))?;
-        let group = rest.split("\n# ").next()?;
-        let (_, section) = group.split_once(&format!("\n## {anomaly}\n\n"))?;
-        let (first, rest) = section.split("\n\n").next()?.split_at_checked(1)?;
-        Some(first.to_lowercase() + &rest.replace('\n', " "))
+    /// Returns the first paragraph of an anomaly's section as a single line. The first letter is lowercased, because
+    /// the text is printed after a colon.
+    fn description(&self, anomaly: &str) -> Option<String> {
+        let (_, rest) = ANOMALY_REFERENCE.split_once(&format!(" [{}]\n", self.workload))?;
+        let workload_section = rest.split("\n# ").next()?;
+        let (_, section) = workload_section.split_once(&format!("\n## {anomaly}\n\n"))?;
+        let (first_letter, rest) = section.split("\n\n").next()?.split_at_checked(1)?;
+        Some(first_letter.to_lowercase() + &rest.replace('\n', " "))
     }
 
-    /// Adds the anomalies in `order`, each with its examples.
-    pub fn add_all<'a>(
+    /// Adds each anomaly in `anomalies` to `findings`, in that order, together with its examples.
+    pub fn report_all<'a>(
         &self,
-        found: &mut Findings,
+        findings: &mut Findings,
         mut examples: BTreeMap<&'a str, Vec<Example>>,
-        order: &[&'a str],
+        anomalies: &[&'a str],
     ) {
-        for anomaly in order {
-            self.add(found, anomaly, examples.remove(anomaly).unwrap_or_default());
+        for anomaly in anomalies {
+            self.report(
+                findings,
+                anomaly,
+                examples.remove(anomaly).unwrap_or_default(),
+            );
         }
     }
 }
 
-/// Returns the invocations whose last attempt did not succeed, sorted by node.
-pub(super) fn unanswered<'a>(
+/// Returns the last invocation of every request whose last attempt did not succeed, sorted by node.
+pub(super) fn unanswered_requests<'a>(
     attempts: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
 ) -> impl Iterator<Item = &'a Operation> {
-    let mut unanswered_requests = BTreeMap::new();
+    let mut unanswered = BTreeMap::new();
     for (invocation, completion) in attempts {
         let key = (
             invocation.value.get("node"),
             &invocation.f,
             &invocation.value,
         );
-        match completion.is_some_and(|done| done.kind == Kind::Ok) {
-            true => unanswered_requests.remove(&key),
-            false => unanswered_requests.insert(key, invocation),
-        };
+        if completion.is_some_and(|completion| completion.kind == Kind::Ok) {
+            unanswered.remove(&key);
+        } else {
+            unanswered.insert(key, invocation);
+        }
     }
-    unanswered_requests.into_values()
+    unanswered.into_values()
 }
 
 /// Returns an example that cites one operation. Appends the operation's position in the history to `text`.
@@ -75,18 +84,18 @@ pub(super) fn example_at(operation: &Operation, text: &str) -> Example {
 }
 
 /// Returns a metric whose value may be missing.
-pub(super) fn optional(name: &str, value: Option<f64>) -> Figure {
+pub(super) fn optional_metric(name: &str, value: Option<f64>) -> Figure {
     let name = name.to_owned();
     Figure { name, value }
 }
 
-/// Returns the string under a key, or an empty string if there is none.
-pub(super) fn text<'a>(value: &'a Value, name: &str) -> &'a str {
+/// Returns the string field `name` of a map, or an empty string if there is no such field.
+pub(super) fn string_field<'a>(value: &'a Value, name: &str) -> &'a str {
     value.get(name).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// Returns the integer under a key, or 0 if there is none.
-pub(super) fn number(value: &Value, name: &str) -> i64 {
+/// Returns the integer field `name` of a map, or 0 if there is no such field.
+pub(super) fn integer_field(value: &Value, name: &str) -> i64 {
     value.get(name).and_then(Value::as_int).unwrap_or_default()
 }
 
@@ -95,27 +104,28 @@ pub(super) fn number(value: &Value, name: &str) -> i64 {
 pub(super) struct Report {
     pub findings: Vec<Finding>,
     pub contradictions: Vec<Contradiction>,
-    /// If the run tested nothing, the reason.
-    pub untested: Option<String>,
-    pub figures: Vec<Figure>,
+    /// The reason why the run tested nothing, if that is the case. The verdict is then unknown, unless there are
+    /// findings.
+    pub untested_reason: Option<String>,
+    pub metrics: Vec<Figure>,
     pub charts: Vec<Chart>,
     /// Additional entries of the results map.
     pub extra_entries: Vec<(Value, Value)>,
 }
 
 impl Report {
-    pub fn new(found: &Findings, untested: Option<String>, charts: Vec<Chart>) -> Report {
+    pub fn new(findings: &Findings, untested_reason: Option<String>, charts: Vec<Chart>) -> Report {
         Report {
-            findings: found.all().to_vec(),
-            contradictions: found.contradictions().to_vec(),
-            untested,
+            findings: findings.all().to_vec(),
+            contradictions: findings.contradictions().to_vec(),
+            untested_reason,
             charts,
             ..Report::default()
         }
     }
 
     pub fn verdict(&self) -> Verdict {
-        match (self.findings.is_empty(), &self.untested) {
+        match (self.findings.is_empty(), &self.untested_reason) {
             (false, _) => Verdict::Invalid,
             (true, None) => Verdict::Valid,
             (true, Some(_)) => Verdict::Unknown,
@@ -123,7 +133,7 @@ impl Report {
     }
 
     pub fn to_edn(&self) -> Value {
-        let figures = self.figures.iter().map(|Figure { name, value }| {
+        let metrics = self.metrics.iter().map(|Figure { name, value }| {
             let value = value.map_or(Value::Nil, Value::from);
             (Value::keyword(name), value)
         });
@@ -135,16 +145,16 @@ impl Report {
         Value::Map(
             entries
                 .into_iter()
-                .chain(figures)
+                .chain(metrics)
                 .chain(extra_entries)
                 .collect(),
         )
     }
 }
 
-/// Implements `Analysis` for a struct with a `report` field. `requires_complete_run` names the anomaly that only a
-/// complete run can prove.
-macro_rules! analysis_by_report {
+/// Implements `Analysis` for a struct with a `report` field. `requires_complete_run` names an anomaly that is
+/// inconclusive if the run was interrupted.
+macro_rules! impl_analysis_from_report {
     ($analysis:ty, requires_complete_run: $anomaly:literal) => {
         impl $crate::check::Analysis for $analysis {
             fn verdict(&self) -> $crate::check::Verdict {
@@ -168,13 +178,17 @@ macro_rules! analysis_by_report {
             }
 
             fn explanation(&self) -> Option<String> {
-                let texts = self.report.findings.iter().map(|found| found.text.clone());
-                let text = texts.reduce(|all, text| all + "\n" + &text);
-                text.or_else(|| self.report.untested.clone())
+                let texts = self
+                    .report
+                    .findings
+                    .iter()
+                    .map(|finding| finding.text.clone());
+                let text = texts.reduce(|joined, text| joined + "\n" + &text);
+                text.or_else(|| self.report.untested_reason.clone())
             }
 
             fn figures(&self) -> Vec<$crate::check::Figure> {
-                self.report.figures.clone()
+                self.report.metrics.clone()
             }
 
             fn charts(&self, _: &$crate::history::History) -> Vec<$crate::chart::Chart> {
@@ -183,4 +197,4 @@ macro_rules! analysis_by_report {
         }
     };
 }
-pub(super) use analysis_by_report;
+pub(super) use impl_analysis_from_report;

@@ -64,8 +64,8 @@ impl Workloads {
     ///
     /// Returns an error that lists the available workloads if none has this name.
     pub fn find(&self, name: &str) -> Result<AnyWorkload, String> {
-        let found = self.iter().find(|workload| workload.name() == name);
-        found.cloned().ok_or_else(|| {
+        let workload = self.iter().find(|workload| workload.name() == name);
+        workload.cloned().ok_or_else(|| {
             let names: Vec<&str> = self.iter().map(|workload| workload.name()).collect();
             unknown("workload", name, &names)
         })
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn workload_is_found_by_its_name() {
+    fn finds_workload_by_name() {
         let workloads = Workloads::default();
         for workload in workloads.iter() {
             let found = workloads.find(workload.name()).unwrap();
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "two workloads are called echo")]
-    fn second_workload_of_the_same_name_is_refused() {
+    fn duplicate_workload_name_panics() {
         Workloads::default().add(Echo);
     }
 }

@@ -1,8 +1,8 @@
 //! Workloads: the requests that clients send to a cluster, and the guarantees that the replies must meet.
 //!
-//! A [`Workload`] defines one kind of test: its name, protocol and options, the operations that clients perform, the
-//! requests for each operation, and the checker for the finished history. [`built_in`] lists the built-in workloads.
-//! Your own program can add more (see `Workbench` in the `eddy` crate).
+//! A [`Workload`] defines one kind of test. It has a name, a protocol and options. It generates client operations,
+//! translates each operation into requests, and checks the finished history. [`built_in`] lists the built-in workloads.
+//! A program can register its own workloads with `Workbench` in the `eddy` crate.
 //!
 //! Each workload has its own directory. Start with [`echo`](Echo), which is the smallest.
 
@@ -74,16 +74,17 @@ pub trait Workload: Send + Sync {
     /// hints. `eddy workloads NAME` prints it.
     fn protocol(&self) -> &str;
 
-    /// Returns descriptions of the protocol's requests, from which input forms are built.
+    /// Returns machine-readable descriptions of the protocol's requests. The user interface builds its input forms from
+    /// them.
     fn requests(&self) -> Vec<RequestSpec> {
         Vec::new()
     }
 
-    /// Returns the functions of the operations, such as `read` and `write`. A history with any other function belongs
-    /// to a different workload.
+    /// Returns the names of the workload's operations, such as `read` and `write`. Jepsen calls such a name the
+    /// operation's function, or `f`. A history that contains any other function belongs to a different workload.
     fn functions(&self) -> &[&str];
 
-    /// Returns the reply fields whose lists are sets, so that their order is irrelevant.
+    /// Returns the names of the reply fields that hold sets, that is, lists whose order is irrelevant.
     fn sets(&self) -> &[&str] {
         &[]
     }
@@ -107,7 +108,8 @@ pub trait Workload: Send + Sync {
         nodes
     }
 
-    /// Returns the size of the runs in which a swarm searches for bugs.
+    /// Returns the cluster size, rate and duration for swarm testing, which searches for bugs in many short, randomly
+    /// configured runs.
     fn scale(&self) -> Scale {
         Scale::SMALL
     }
@@ -117,23 +119,25 @@ pub trait Workload: Send + Sync {
         Vec::new()
     }
 
-    /// Returns the operation that would send this request to `node`, if there is one. This lets a manually sent request
-    /// become part of the history and be checked.
+    /// Converts a request for `node` into the equivalent operation, or returns `None` if there is no such operation.
+    /// This allows a manually sent request to be recorded in the history and checked.
     fn operation(&self, _node: &str, _request: &Json) -> Option<Invocation> {
         None
     }
 
-    /// Returns the operations with which the [adversary](crate::nemesis::Adversary) writes a unique value on `node` or
-    /// reads it back. One client performs them in order, and stops at the first that does not succeed. Each write has a
-    /// unique value, and the workload's own operations use neither these keys nor these values.
+    /// Returns the operations that implement one write or read of the [adversary](crate::nemesis::Adversary) on `node`.
+    /// A single client performs the operations in order, and stops at the first one that does not succeed. The
+    /// adversary never writes the same value twice, and its keys and values are disjoint from those of the regular
+    /// traffic.
     ///
-    /// By default there are none, and the adversary attacks only the workload's own traffic.
+    /// The default implementation returns no operations, in which case the adversary attacks only the workload's own
+    /// traffic.
     fn probe(&self, _access: Access, _node: &str, _settings: &Settings) -> Vec<Invocation> {
         Vec::new()
     }
 
-    /// Returns whether this `ok` completion of a write from [`Workload::probe`] shows that the cluster made progress.
-    /// The adversary injects its faults at such moments.
+    /// Returns whether a successful write from [`Workload::probe`] proves that the cluster made progress. The adversary
+    /// injects its faults right after such a write.
     fn shows_progress(&self, _completion: &Operation) -> bool {
         true
     }
@@ -147,17 +151,17 @@ pub trait Workload: Send + Sync {
     /// Returns the generators of a run. The settings have passed [`Workload::validate`].
     fn phases(&self, settings: &Settings) -> Phases;
 
-    /// Creates a client for one node. A thread gets a new client when an operation completes as `info`, unless
-    /// [`Rules::reusable`] is set.
+    /// Creates a client for one node. Unless [`Rules::reusable`] is set, a thread gets a new client after every
+    /// operation with an unknown outcome (`info`).
     fn client(&self, settings: &Settings) -> Box<dyn Client>;
 
-    /// Returns a request that the node must answer before the first operation, if there is one.
+    /// Returns the setup request, if any, that the node must answer before the first operation.
     fn set_up(&self, _settings: &Settings, _node: &str) -> Option<SetUp> {
         None
     }
 
-    /// Returns whether [`Workload::set_up`] is the same for every node. The request, which can be large in a large
-    /// cluster, is then built only once.
+    /// Returns whether [`Workload::set_up`] returns the same request for every node. If so, the request is built only
+    /// once, which matters because it can be large in a large cluster.
     fn has_common_set_up(&self) -> bool {
         false
     }
@@ -177,17 +181,18 @@ impl fmt::Debug for dyn Workload {
     }
 }
 
-/// The size of a swarm's runs. Each run should take at most about a second with nodes written in Go or Python, because
-/// many short runs find more bugs than a few long ones.
+/// The size of each run in swarm testing. Each run should take at most about a second with nodes written in Go or
+/// Python, because many short runs find more bugs than a few long ones.
 #[derive(Clone, Copy, Debug)]
 pub struct Scale {
-    /// The largest cluster.
+    /// The maximum number of nodes.
     pub nodes_max: usize,
-    /// The operations per second.
+    /// The number of operations per second.
     pub rate: u32,
     /// The length of a run, in seconds.
     pub seconds: u32,
-    /// Whether solutions usually elect a leader, so that the adversary finds most of their bugs.
+    /// Whether solutions usually elect a leader. If they do, the adversary (a nemesis that targets the leader) finds
+    /// most of their bugs.
     pub has_leader: bool,
 }
 
@@ -209,7 +214,7 @@ impl Scale {
 
 /// The generators for the phases of a run.
 pub struct Phases {
-    /// Operations while faults are injected. The phase ends with the run's time limit.
+    /// The generator of the main phase, during which faults are injected. The phase ends at the run's time limit.
     pub main: Box<dyn Generator>,
     /// The optional final phase, which runs after faults are healed and the cluster has had time to recover.
     pub last: Option<FinalPhase>,
@@ -233,9 +238,9 @@ impl Phases {
     }
 }
 
-/// The operations after the main phase, once the cluster has recovered.
+/// The phase that follows the main phase, once the cluster has recovered.
 pub struct FinalPhase {
-    /// The operations.
+    /// The generator of the phase's operations.
     pub generator: Box<dyn Generator>,
     /// The time limit of the phase, if any.
     pub limit: Option<Duration>,
@@ -265,12 +270,12 @@ pub struct SetUp {
 /// The rules that map the errors of a workload's calls to the outcomes of its operations.
 #[derive(Clone, Debug)]
 pub struct Rules {
-    /// Whether the client interprets error replies and timeouts. If not, each is recorded as an exception, and the
-    /// operation is indeterminate.
+    /// Whether error replies and timeouts are classified as definite or indefinite failures. If `false`, every error is
+    /// recorded as an exception, and the outcome of the operation is unknown.
     pub handles_errors: bool,
-    /// The functions without side effects. An unanswered operation of such a function counts as failed.
+    /// The names of the operations that have no side effects. If such an operation gets no reply, it counts as failed.
     pub idempotent: Vec<Cow<'static, str>>,
-    /// Whether a thread keeps its connection when an operation ends `info`.
+    /// Whether a thread keeps its client after an operation with an unknown outcome (`info`).
     pub reusable: bool,
     /// How long a client waits for the reply to one call.
     pub timeout: Duration,
@@ -294,7 +299,8 @@ pub trait Client {
     /// Begins an operation.
     fn invoke(&mut self, invocation: &Invocation) -> Step;
 
-    /// Continues the operation with `body`, the reply to the last call. The reply is never an error message.
+    /// Handles `body`, the reply to the last call, and returns the next step. Error replies are never passed to this
+    /// method.
     ///
     /// # Errors
     ///
@@ -302,13 +308,14 @@ pub trait Client {
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed>;
 }
 
-/// What a client does next.
+/// A client's next action.
 #[derive(Debug)]
 pub enum Step {
-    /// Sends this body to its node and waits for the answer. The caller adds the `msg_id`.
+    /// Sends this request body to the client's node and waits for the reply. The harness adds the `msg_id`.
     Call(Json),
     /// The operation succeeded with this value.
     Ok(Value),
-    /// The client gives up: the outcome is unknown, and the client is replaced (kafka's `crash`).
+    /// Abandons the operation with an unknown outcome, and replaces the client. The kafka workload's `crash` operation
+    /// uses this.
     Crash,
 }

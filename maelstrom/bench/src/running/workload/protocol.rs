@@ -7,14 +7,14 @@ use serde_json::Value as Json;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequestSpec {
-    /// An example of its body, without `msg_id`.
+    /// An example request body, without `msg_id`.
     pub request: Json,
-    /// A reply to the example, without `in_reply_to`.
+    /// The reply to the example request, without `in_reply_to`.
     pub reply: Json,
-    /// The fields other than `type`, in input order.
+    /// The fields other than `type`, in the order in which a form shows them.
     #[serde(default)]
     pub fields: Vec<FieldSpec>,
-    /// Who sends the request in a run.
+    /// The sender of the request during a run.
     #[serde(default)]
     pub from: Source,
 }
@@ -23,7 +23,7 @@ pub struct RequestSpec {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FieldSpec {
-    /// The name.
+    /// The name of the field.
     pub name: String,
     /// A short description of the value.
     pub about: String,
@@ -32,11 +32,11 @@ pub struct FieldSpec {
     pub is_new: bool,
 }
 
-/// Who sends a request.
+/// The sender of a request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Source {
-    /// A client, as an operation.
+    /// A client, as part of an operation.
     #[default]
     Client,
     /// The harness, when it sets up a node.

@@ -1,4 +1,4 @@
-//! The settings of a run: those common to all workloads, and the workload-specific options.
+//! The settings of a run: the settings that all workloads share, and the workload-specific options.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,10 +13,10 @@ use crate::limits::Limit;
 /// The settings of a run, as seen by a workload's generators, clients and checker.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The names of the nodes. Client thread *i* talks to node *i* modulo the node count. Empty when checking a history
-    /// whose nodes are unknown.
+    /// The names of the nodes. Client thread *i* talks to node *i* modulo the node count. The list is empty if a
+    /// history is checked without knowing its nodes.
     pub nodes: Vec<String>,
-    /// Operations per second over all clients; 0 for none.
+    /// The total number of operations per second across all clients. At 0, clients perform no operations.
     pub rate: f64,
     /// The number of client threads.
     pub concurrency: usize,
@@ -45,21 +45,26 @@ impl Settings {
         }
     }
 
-    /// Returns the settings for checking a history whose run is unknown.
+    /// Returns the settings for checking a history when the settings of the original run are unknown.
     pub fn of_history(workload: &dyn Workload) -> Settings {
         Settings::new(workload, Vec::new())
     }
 
-    /// Checks that every node has a client thread. The error starts with `reason`, and suggests `hint` threads per
-    /// node.
-    pub(super) fn require_all_nodes(&self, reason: &str, hint: usize) -> Result<(), String> {
+    /// Checks that every node has a client thread. The error message starts with `reason`, and suggests running
+    /// `suggested_threads` threads per node.
+    pub(super) fn require_thread_per_node(
+        &self,
+        reason: &str,
+        suggested_threads: usize,
+    ) -> Result<(), String> {
         let (threads, nodes) = (self.concurrency, self.nodes.len());
-        match threads >= nodes {
-            true => Ok(()),
-            false => Err(format!(
+        if threads >= nodes {
+            Ok(())
+        } else {
+            Err(format!(
                 "{reason}, so it needs at least one client thread for each: {threads} is less than {nodes} (try \
-                 --concurrency {hint}n)"
-            )),
+                 --concurrency {suggested_threads}n)"
+            ))
         }
     }
 
@@ -82,26 +87,26 @@ pub struct OptionSpec {
     pub default: String,
     /// One line of help.
     pub help: Cow<'static, str>,
-    accepts: fn(&str) -> Result<(), String>,
+    validator: fn(&str) -> Result<(), String>,
     /// The upper limit for an integer value.
     limit: Option<Limit>,
 }
 
 impl OptionSpec {
-    /// Creates an option whose values are validated by `accepts`. Its error should describe the expected value.
+    /// Creates an option whose values are validated by `validator`. Its error should describe the expected value.
     pub fn new(
         name: impl Into<Cow<'static, str>>,
         value_name: impl Into<Cow<'static, str>>,
         default: impl fmt::Display,
         help: impl Into<Cow<'static, str>>,
-        accepts: fn(&str) -> Result<(), String>,
+        validator: fn(&str) -> Result<(), String>,
     ) -> OptionSpec {
         OptionSpec {
             name: name.into(),
             value_name: value_name.into(),
             default: default.to_string(),
             help: help.into(),
-            accepts,
+            validator,
             limit: None,
         }
     }
@@ -154,13 +159,13 @@ impl OptionSpec {
         self.value_name.is_empty()
     }
 
-    /// Checks a value.
+    /// Validates a value for this option.
     ///
     /// # Errors
     ///
-    /// Returns an error that describes the valid values if `value` is not one of them.
+    /// Returns an error that describes the valid values if `value` is invalid.
     pub fn accept(&self, value: &str) -> Result<(), String> {
-        (self.accepts)(value)?;
+        (self.validator)(value)?;
         match (self.limit, value.parse::<u64>()) {
             (Some(limit), Ok(number)) if number > limit.get() => {
                 Err(format!("must be at most {limit}"))
@@ -225,14 +230,14 @@ mod tests {
     use crate::workload::{Echo, Kafka};
 
     #[test]
-    fn settings_hold_the_default_of_each_declared_option() {
+    fn new_settings_use_option_defaults() {
         let settings = Settings::new(&Kafka, vec!["n0".to_owned()]);
         assert_eq!(settings.options.get::<usize>("key-count"), 10);
         assert_eq!(Settings::of_history(&Echo).options, Options::default());
     }
 
     #[test]
-    fn process_talks_to_the_node_of_its_thread() {
+    fn process_maps_to_node_by_thread() {
         let mut settings = Settings::new(&Echo, vec!["n0".to_owned(), "n1".to_owned()]);
         settings.concurrency = 3;
         let nodes = [0, 1, 2, 3, 4, 5].map(|process| settings.node_of(process).unwrap());

@@ -1,10 +1,10 @@
-//! Broadcast: every value sent to one node must reach all of them.
+//! Broadcast: every value sent to one node must reach every node.
 
 mod topology;
 
 use serde_json::{Value as Json, json};
 
-use super::calls::{Call, Calls, growing_set, set_probe};
+use super::calls::{Call, CallTable, set_phases, set_probe};
 use super::{Client, OptionSpec, Phases, RequestSpec, Rules, Scale, SetUp, Settings, Workload};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
@@ -12,7 +12,7 @@ use crate::history::History;
 
 pub use topology::Topology;
 
-const CALLS: Calls = Calls(&[
+const CALLS: CallTable = CallTable(&[
     Call::write("broadcast", "message"),
     Call::read("read", |reply| reply.take_list("messages")),
 ]);
@@ -72,7 +72,7 @@ impl Workload for Broadcast {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        growing_set(settings, "broadcast")
+        set_phases(settings, "broadcast")
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
@@ -81,9 +81,9 @@ impl Workload for Broadcast {
 
     fn set_up(&self, settings: &Settings, _: &str) -> Option<SetUp> {
         let topology: Topology = settings.options.get("topology");
-        let neighbours = topology.neighbours(&settings.nodes);
+        let neighbors = topology.neighbours(&settings.nodes);
         Some(SetUp {
-            request: json!({ "type": "topology", "topology": neighbours }),
+            request: json!({ "type": "topology", "topology": neighbors }),
             reply_type: "topology_ok".into(),
             after_restart: true,
         })

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-/// A way to lay out nodes; see [`Topology::neighbours`].
+/// A network topology; see [`Topology::neighbours`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Topology {
     /// A chain.
     Line,
-    /// Rows and columns, as square as possible.
+    /// A two-dimensional grid that is as close to square as possible.
     #[default]
     Grid,
     /// A tree laid out as a heap, with this many children per node.
@@ -19,40 +19,43 @@ pub enum Topology {
 }
 
 impl Topology {
-    /// The names on the command line.
+    /// The topology names that the command line accepts.
     pub const NAMES: [&str; 7] = ["line", "grid", "tree", "tree2", "tree3", "tree4", "total"];
 
-    /// Returns the neighbors of each node, in Maelstrom's order.
+    /// Returns the neighbors of each node, in the same order as Maelstrom lists them.
     pub fn neighbours(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
-        let count = nodes.len();
-        if self == Topology::Line && count < 2 {
+        let node_count = nodes.len();
+        if self == Topology::Line && node_count < 2 {
             return BTreeMap::new();
         }
         let side = (1..)
-            .find(|side| side * side >= count)
+            .find(|side| side * side >= node_count)
             .expect("some square is large enough");
-        let neighbours = |k: usize| -> Vec<usize> {
+        let neighbor_indices = |index: usize| -> Vec<usize> {
             match self {
-                Topology::Line => [k.checked_sub(1), Some(k + 1)]
+                Topology::Line => [index.checked_sub(1), Some(index + 1)]
                     .into_iter()
                     .flatten()
                     .collect(),
                 Topology::Grid => {
-                    let column = k % side;
-                    let left = (column > 0).then(|| k - 1);
-                    let right = (column + 1 < side).then_some(k + 1);
-                    let adjacent = [Some(k + side), k.checked_sub(side), right, left];
+                    let column = index % side;
+                    let left = (column > 0).then(|| index - 1);
+                    let right = (column + 1 < side).then_some(index + 1);
+                    let adjacent = [Some(index + side), index.checked_sub(side), right, left];
                     adjacent.into_iter().flatten().collect()
                 }
-                Topology::Tree(b) => {
-                    let parent = (k > 0).then(|| (k - 1) / b);
-                    parent.into_iter().chain(b * k + 1..=b * k + b).collect()
+                Topology::Tree(fanout) => {
+                    let parent = (index > 0).then(|| (index - 1) / fanout);
+                    parent
+                        .into_iter()
+                        .chain(fanout * index + 1..=fanout * index + fanout)
+                        .collect()
                 }
-                Topology::Total => (0..count).filter(|&other| other != k).collect(),
+                Topology::Total => (0..node_count).filter(|&other| other != index).collect(),
             }
         };
-        let neighbour_names = |k: usize| -> Vec<String> {
-            neighbours(k)
+        let neighbor_names = |index: usize| -> Vec<String> {
+            neighbor_indices(index)
                 .into_iter()
                 .filter_map(|other| nodes.get(other).cloned())
                 .collect()
@@ -60,7 +63,7 @@ impl Topology {
         nodes
             .iter()
             .enumerate()
-            .map(|(k, node)| (node.clone(), neighbour_names(k)))
+            .map(|(index, node)| (node.clone(), neighbor_names(index)))
             .collect()
     }
 }
@@ -87,7 +90,7 @@ impl fmt::Display for Topology {
             Topology::Line => f.write_str("line"),
             Topology::Grid => f.write_str("grid"),
             Topology::Tree(2) => f.write_str("tree"),
-            Topology::Tree(b) => write!(f, "tree{b}"),
+            Topology::Tree(fanout) => write!(f, "tree{fanout}"),
             Topology::Total => f.write_str("total"),
         }
     }
@@ -97,8 +100,8 @@ impl fmt::Display for Topology {
 mod tests {
     use super::*;
 
-    fn neighbors_of(topology: Topology, count: usize, node: usize) -> Vec<String> {
-        let nodes: Vec<String> = (0..count).map(|k| format!("n{k}")).collect();
+    fn neighbors_of(topology: Topology, node_count: usize, node: usize) -> Vec<String> {
+        let nodes: Vec<String> = (0..node_count).map(|index| format!("n{index}")).collect();
         topology
             .neighbours(&nodes)
             .remove(&nodes[node])
@@ -106,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbors_are_in_maelstroms_order() {
+    fn neighbor_order_matches_maelstrom() {
         assert_eq!(neighbors_of(Topology::Grid, 9, 4), ["n7", "n1", "n5", "n3"]);
         assert_eq!(neighbors_of(Topology::Grid, 5, 1), ["n4", "n2", "n0"]);
         assert_eq!(neighbors_of(Topology::Line, 3, 1), ["n0", "n2"]);

@@ -3,7 +3,7 @@
 use rand::RngExt;
 use serde_json::Value as Json;
 
-use super::calls::{Call, Calls, with_final_reads};
+use super::calls::{Call, CallTable, phases_with_final_reads};
 use super::{Client, Phases, RequestSpec, Rules, Settings, Workload};
 use crate::check::{Analysis, counter};
 use crate::edn::Value;
@@ -11,12 +11,12 @@ use crate::generator::{Access, Invocation};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// The g-counter workload: a grow-only counter with deltas of 0 to 4. As in Maelstrom, a negative delta causes the
+/// The g-counter workload: a grow-only counter with deltas in `0..=4`. As in Maelstrom, a negative delta causes the
 /// whole operation to be resampled, so two thirds of the operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct GCounter;
 
-/// The pn-counter workload: deltas are -5 to 4, and half of the operations are reads.
+/// The pn-counter workload: deltas are in `-5..=4`, and half of the operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct PnCounter;
 
@@ -115,12 +115,12 @@ impl Workload for PnCounter {
     }
 }
 
-const CALLS: Calls = Calls(&[
+const CALLS: CallTable = CallTable(&[
     Call::write("add", "delta"),
     Call::read("read", |reply| reply.take_integer("value")),
 ]);
 
-/// Returns a read, or an addition of a nonzero delta within the workload's range.
+/// Converts the adversary's access into a read or an `add`. The delta is nonzero, and valid in both workloads.
 fn probe(access: Access) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),
@@ -142,5 +142,5 @@ fn phases(settings: &Settings, delta_min: i32) -> Phases {
             }
         }
     };
-    with_final_reads(settings, stream)
+    phases_with_final_reads(settings, stream)
 }

@@ -7,8 +7,8 @@ use crate::check::{Analysis, Finding, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of mismatches in an explanation.
-const EXPLAINED_MAX: usize = 8;
+/// The maximum number of mismatches that an explanation lists.
+const MAX_EXAMPLES: usize = 8;
 
 /// An echo whose reply differs from its request.
 #[derive(Clone, Debug)]
@@ -30,14 +30,14 @@ pub struct EchoAnalysis {
 
 /// Compares every reply with its request.
 pub fn check(history: &History) -> EchoAnalysis {
-    let answered = history
+    let completed_pairs = history
         .pairs()
         .filter_map(|(invocation, completion)| Some((invocation, completion?)))
         .filter(|(_, completion)| matches!(completion.kind, Kind::Ok | Kind::Fail));
-    let wrong = answered.filter(|(invocation, completion)| {
+    let mismatched_pairs = completed_pairs.filter(|(invocation, completion)| {
         completion.kind == Kind::Fail || completion.value.get("echo") != Some(&invocation.value)
     });
-    let mismatches = wrong
+    let mismatches = mismatched_pairs
         .map(|(invocation, completion)| Mismatch {
             sent: invocation.value.clone(),
             received: completion.value.clone(),
@@ -77,7 +77,7 @@ impl Analysis for EchoAnalysis {
             return Vec::new();
         }
         let mut lines = vec![format!("echoes that differ from their request: {count}")];
-        lines.extend(self.mismatches.iter().take(EXPLAINED_MAX).map(|mismatch| {
+        lines.extend(self.mismatches.iter().take(MAX_EXAMPLES).map(|mismatch| {
             let Mismatch {
                 sent,
                 received,
@@ -90,14 +90,16 @@ impl Analysis for EchoAnalysis {
             };
             format!("  {sent} {outcome}: {}", cite(completion))
         }));
-        if count > EXPLAINED_MAX {
-            lines.push(format!("  … and {} more", count - EXPLAINED_MAX));
+        if count > MAX_EXAMPLES {
+            lines.push(format!("  … and {} more", count - MAX_EXAMPLES));
         }
-        let wrong = self.mismatches.iter();
+        let mismatches = self.mismatches.iter();
         vec![Finding {
             anomaly: "wrong-echo".to_owned(),
             text: lines.join("\n"),
-            operations: wrong.map(|mismatch| mismatch.completion.index).collect(),
+            operations: mismatches
+                .map(|mismatch| mismatch.completion.index)
+                .collect(),
         }]
     }
 }
@@ -108,9 +110,9 @@ mod tests {
     use eddy_judge::notation::{history, value};
 
     #[test]
-    fn wrong_echo_is_explained_with_its_position_in_the_history() {
-        let answer = "0 invoke echo \"a\"\n0 ok echo {:type \"echo_ok\", :echo \"A\"}";
-        let text = check(&history(answer)).explanation().unwrap();
+    fn mismatch_explanation_cites_history_position() {
+        let history_text = "0 invoke echo \"a\"\n0 ok echo {:type \"echo_ok\", :echo \"A\"}";
+        let text = check(&history(history_text)).explanation().unwrap();
         assert!(
             text.contains("process 0 at 0.010 s (operation 1)"),
             "{text}"
@@ -118,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_without_an_echo_is_wrong() {
+    fn reply_without_echo_field_is_invalid() {
         let analysis = check(&history(
             "0 invoke echo \"a\"\n0 ok echo {:type \"echo_ok\"}",
         ));
@@ -126,25 +128,25 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_a_mismatch_and_a_timeout_is_not() {
-        let refused = check(&history(
+    fn definite_error_is_a_mismatch_but_timeout_is_not() {
+        let analysis = check(&history(
             "0 invoke echo \"a\"\n0 fail echo \"a\" :error [:abort \"no\"]",
         ));
         assert_eq!(
-            refused.to_edn(),
+            analysis.to_edn(),
             value(
                 r#"{:valid? false,
                     :errors (["Expected a message with :echo" "a" "But received" "a"])}"#
             )
         );
         assert!(
-            refused
+            analysis
                 .explanation()
                 .unwrap()
                 .contains("refused with abort")
         );
 
-        let silent = history("0 invoke echo \"a\"\n0 info echo \"a\" :error :net-timeout");
-        assert_eq!(check(&silent).verdict(), Verdict::Valid);
+        let timeout_history = history("0 invoke echo \"a\"\n0 info echo \"a\" :error :net-timeout");
+        assert_eq!(check(&timeout_history).verdict(), Verdict::Valid);
     }
 }

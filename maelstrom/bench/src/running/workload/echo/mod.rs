@@ -5,7 +5,7 @@ mod check;
 use rand::RngExt;
 use serde_json::Value as Json;
 
-use super::calls::{Call, Calls};
+use super::calls::{Call, CallTable};
 use super::{Client, Phases, RequestSpec, Settings, Workload};
 use crate::check::Analysis;
 use crate::generator::{EachThread, Invocation, Stagger};
@@ -14,10 +14,10 @@ use crate::seed::ChaCha8Rng;
 
 pub use check::EchoAnalysis;
 
-const CALLS: Calls = Calls(&[Call::exchange("echo", "echo", |reply| {
+const CALLS: CallTable = CallTable(&[Call::exchange("echo", "echo", |reply| {
     reply.take("echo")?;
     // The history records the whole reply, with its field names as keywords.
-    Ok(reply.whole())
+    Ok(reply.to_keyword_map())
 })]);
 
 /// The echo workload.

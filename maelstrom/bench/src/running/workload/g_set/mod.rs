@@ -2,13 +2,13 @@
 
 use serde_json::Value as Json;
 
-use super::calls::{Call, Calls, growing_set, set_probe};
+use super::calls::{Call, CallTable, set_phases, set_probe};
 use super::{Client, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::{Analysis, set_full};
 use crate::generator::{Access, Invocation};
 use crate::history::History;
 
-const CALLS: Calls = Calls(&[
+const CALLS: CallTable = CallTable(&[
     Call::write("add", "element"),
     Call::read("read", |reply| reply.take_list("value")),
 ]);
@@ -60,7 +60,7 @@ impl Workload for GSet {
     /// The final phase is one read per thread. Unlike Maelstrom, Eddy marks these reads as final, because each must
     /// return every element.
     fn phases(&self, settings: &Settings) -> Phases {
-        growing_set(settings, "add")
+        set_phases(settings, "add")
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {

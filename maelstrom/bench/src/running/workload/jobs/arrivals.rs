@@ -1,4 +1,4 @@
-//! Generates jobs: their arrival times, entry nodes and sizes.
+//! Generates jobs. Each job has an arrival time, a size, and an entry node (the node that the client sends it to).
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -16,11 +16,11 @@ use crate::workload::Settings;
 /// The exponent of the bounded Pareto distribution of job sizes. A smaller exponent gives a heavier tail.
 const TAIL_EXPONENT: f64 = 1.5;
 /// The size of the largest job, in units. The smallest job has one unit.
-const UNITS_MAX: f64 = 100.0;
+const MAX_UNITS: f64 = 100.0;
 
-/// The maximum number of jobs that wait in memory for a client thread. Later arrivals are sampled once there is room,
-/// and keep their original times. A command that multiplies the traffic therefore cannot exhaust the memory.
-const WAITING_MAX: usize = 1_000_000;
+/// The maximum number of jobs that wait in memory for a client thread. Further arrivals are sampled once there is room,
+/// and keep their original arrival times. This prevents a user who raises the load during a run from exhausting memory.
+const MAX_BACKLOG: usize = 1_000_000;
 
 /// The capacity of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,12 +32,12 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    /// Returns the capacity of the node with this index when no fault slows it down.
-    pub fn of_node(number: usize, settings: &Settings) -> Capacity {
+    /// Returns the capacity of the node with this index at full speed.
+    pub fn of_node(node_index: usize, settings: &Settings) -> Capacity {
         let slots = Capacity::parse_slots(settings.options.text("capacities"));
         let slots = slots.expect("the option was accepted");
         Capacity {
-            slots: slots[number % slots.len()],
+            slots: slots[node_index % slots.len()],
             ms_per_unit: settings.options.get("ms-per-unit"),
         }
     }
@@ -70,22 +70,23 @@ impl Capacity {
 
 /// A job that has arrived.
 struct Job {
-    at: Duration,
+    arrival: Duration,
     number: u64,
     units: u64,
 }
 
-/// A Poisson stream of jobs. A job goes to the first node with probability `skew`, and otherwise to a random other
-/// node. If none of that node's client threads is free, the job waits, but its latency still counts from its arrival.
+/// A Poisson stream of jobs. A job goes to the first node with probability `skew`, and otherwise to one of the other
+/// nodes at random. If the chosen node has no free client thread, the job waits, but its latency still counts from its
+/// arrival.
 pub(super) struct Arrivals {
     nodes: Vec<String>,
     skew: f64,
-    /// The distribution of interarrival times. `None` at a rate of 0, which generates no jobs.
-    gap: Option<Exp<f64>>,
-    next_at: Option<Duration>,
-    next_job: u64,
+    /// The distribution of interarrival times. This is `None` if the rate is 0, in which case there are no jobs.
+    gap_distribution: Option<Exp<f64>>,
+    next_arrival: Option<Duration>,
+    next_job_number: u64,
     /// The jobs that are waiting for a client thread, per node.
-    waiting: Vec<VecDeque<Job>>,
+    queues: Vec<VecDeque<Job>>,
 }
 
 impl Arrivals {
@@ -94,37 +95,42 @@ impl Arrivals {
         Arrivals {
             nodes: settings.nodes.clone(),
             skew: settings.options.get("skew"),
-            gap: (settings.rate > 0.0).then(|| Exp::new(rate).expect("the load is positive")),
-            next_at: None,
-            next_job: 0,
-            waiting: settings.nodes.iter().map(|_| VecDeque::new()).collect(),
+            gap_distribution: (settings.rate > 0.0)
+                .then(|| Exp::new(rate).expect("the load is positive")),
+            next_arrival: None,
+            next_job_number: 0,
+            queues: settings.nodes.iter().map(|_| VecDeque::new()).collect(),
         }
     }
 
-    /// Samples all arrivals up to `now`. Returns the next arrival time, or `None` if a waiting job must start first.
+    /// Samples all arrivals up to `now`. Returns the next arrival time, or `None` if the rate is 0 or the backlog is
+    /// full.
     fn sample_until(&mut self, now: Duration, rng: &mut ChaCha8Rng) -> Option<Duration> {
-        let gap = self.gap?;
-        let mut next_at = self.next_at.unwrap_or(now);
-        let mut waiting: usize = self.waiting.iter().map(VecDeque::len).sum();
-        while next_at <= now && waiting < WAITING_MAX {
-            waiting += 1;
-            let others = self.nodes.len() - 1;
-            let node = match others == 0 || rng.random_bool(self.skew) {
-                true => 0,
-                false => rng.random_range(1..=others),
+        let gap_distribution = self.gap_distribution?;
+        let mut next_arrival = self.next_arrival.unwrap_or(now);
+        let mut backlog_size: usize = self.queues.iter().map(VecDeque::len).sum();
+        while next_arrival <= now && backlog_size < MAX_BACKLOG {
+            backlog_size += 1;
+            let other_node_count = self.nodes.len() - 1;
+            let node = if other_node_count == 0 || rng.random_bool(self.skew) {
+                0
+            } else {
+                rng.random_range(1..=other_node_count)
             };
-            self.waiting[node].push_back(Job {
-                at: next_at,
-                number: self.next_job,
+            self.queues[node].push_back(Job {
+                arrival: next_arrival,
+                number: self.next_job_number,
                 units: sample_units(rng),
             });
-            self.next_job += 1;
-            // Cap the gap, which would overflow a `Duration` at a tiny load.
-            let gap = gap.sample(rng).min(SECONDS_OR_RUNS.get() as f64);
-            next_at += Duration::from_secs_f64(gap);
+            self.next_job_number += 1;
+            // Cap the gap, because at a very low load it could overflow a `Duration`.
+            let gap_secs = gap_distribution
+                .sample(rng)
+                .min(SECONDS_OR_RUNS.get() as f64);
+            next_arrival += Duration::from_secs_f64(gap_secs);
         }
-        self.next_at = Some(next_at);
-        self.next_at.filter(|&at| at > now)
+        self.next_arrival = Some(next_arrival);
+        self.next_arrival.filter(|&arrival| arrival > now)
     }
 }
 
@@ -139,47 +145,47 @@ pub(super) fn jobs_per_second(settings: &Settings) -> f64 {
     load * units_per_second / mean_units()
 }
 
-/// Samples a size from the bounded Pareto distribution by inversion, and rounds it up to whole units.
+/// Samples a size from the bounded Pareto distribution by inverse transform sampling, and rounds it up to whole units.
 fn sample_units(rng: &mut ChaCha8Rng) -> u64 {
-    let u: f64 = rng.random();
-    let tail = UNITS_MAX.powf(-TAIL_EXPONENT);
-    (1.0 - u * (1.0 - tail))
+    let uniform: f64 = rng.random();
+    let truncated_mass = MAX_UNITS.powf(-TAIL_EXPONENT);
+    (1.0 - uniform * (1.0 - truncated_mass))
         .powf(-1.0 / TAIL_EXPONENT)
         .ceil()
-        .min(UNITS_MAX) as u64
+        .min(MAX_UNITS) as u64
 }
 
 /// Returns the mean of [`sample_units`], computed as the sum of P(size > n) over n = 0, 1, 2, ….
 fn mean_units() -> f64 {
-    let tail = UNITS_MAX.powf(-TAIL_EXPONENT);
+    let truncated_mass = MAX_UNITS.powf(-TAIL_EXPONENT);
     let probability_above = |units: u64| match units {
         0 => 1.0,
-        _ => ((units as f64).powf(-TAIL_EXPONENT) - tail) / (1.0 - tail),
+        _ => ((units as f64).powf(-TAIL_EXPONENT) - truncated_mass) / (1.0 - truncated_mass),
     };
-    (0..UNITS_MAX as u64).map(probability_above).sum()
+    (0..MAX_UNITS as u64).map(probability_above).sum()
 }
 
 impl Generator for Arrivals {
-    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let next_at = self.sample_until(turn.now, turn.rng);
-        let count = self.nodes.len();
-        for (node, waiting) in self.waiting.iter_mut().enumerate() {
-            if waiting.is_empty() {
+    fn next(&mut self, context: &mut Turn<'_>) -> Next {
+        let next_arrival = self.sample_until(context.now, context.rng);
+        let node_count = self.nodes.len();
+        for (node, queue) in self.queues.iter_mut().enumerate() {
+            if queue.is_empty() {
                 continue;
             }
-            let mut threads = (node..turn.threads.len()).step_by(count);
-            let Some(thread) = threads.find(|&thread| turn.threads.is_free(thread)) else {
+            let mut threads = (node..context.threads.len()).step_by(node_count);
+            let Some(thread) = threads.find(|&thread| context.threads.is_free(thread)) else {
                 continue;
             };
-            let job = waiting.pop_front().expect("a job waits");
+            let job = queue.pop_front().expect("the queue is not empty");
             let value = Value::map([
                 ("job", format!("j{}", job.number).into()),
                 ("units", job.units.into()),
                 ("node", self.nodes[node].as_str().into()),
             ]);
-            return Next::invoke(thread, job.at, Invocation::new("job", value));
+            return Next::invoke(thread, job.arrival, Invocation::new("job", value));
         }
-        Next::Wait(next_at)
+        Next::Wait(next_arrival)
     }
 }
 
@@ -189,7 +195,7 @@ mod tests {
     use crate::seed::Seed;
 
     #[test]
-    fn mean_size_matches_the_sampled_sizes() {
+    fn mean_units_matches_sample_mean() {
         let mut rng = Seed(7).stream("sizes");
         let sum: u64 = (0..200_000).map(|_| sample_units(&mut rng)).sum();
         let mean = sum as f64 / 200_000.0;
@@ -201,17 +207,17 @@ mod tests {
     }
 
     #[test]
-    fn backlog_of_arrivals_is_bounded() {
+    fn backlog_is_bounded() {
         let settings = Settings::new(&crate::workload::Jobs, vec!["n0".to_owned()]);
         let (mut arrivals, mut rng) = (Arrivals::new(&settings), Seed(7).stream("jobs"));
         assert!(arrivals.sample_until(Duration::ZERO, &mut rng).is_some());
         let century = Duration::from_secs(100 * 365 * 86_400);
         assert_eq!(arrivals.sample_until(century, &mut rng), None);
-        assert_eq!(arrivals.waiting[0].len(), WAITING_MAX);
+        assert_eq!(arrivals.queues[0].len(), MAX_BACKLOG);
     }
 
     #[test]
-    fn slots_are_a_list_of_positive_numbers() {
+    fn parse_slots_accepts_only_positive_integers() {
         assert_eq!(Capacity::parse_slots("1, 4"), Ok(vec![1, 4]));
         for text in ["", "0", "1,,2", "x"] {
             assert!(Capacity::parse_slots(text).is_err(), "{text}");

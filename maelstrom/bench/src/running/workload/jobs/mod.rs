@@ -1,8 +1,8 @@
 //! The jobs workload: load balancing, measured against an omniscient scheduler.
 //!
-//! Every node is a worker with a number of slots, and accepts jobs from clients. Most jobs arrive at the same node.
-//! Arrivals are an open loop: they are sampled in advance and do not wait for replies. A job's latency counts from its
-//! scheduled arrival, so a slow cluster cannot look faster by slowing down its clients.
+//! Every node is a worker with a number of slots, and accepts jobs from clients. Most jobs arrive at the same node. The
+//! load is open-loop: arrival times are sampled in advance and do not depend on replies. A job's latency counts from
+//! its scheduled arrival, so a slow cluster cannot look faster by slowing down its clients.
 
 mod arrivals;
 mod check;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::calls::ByFields;
+use super::calls::MapClient;
 use super::{
     Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, SetUp, Settings,
     Workload,
@@ -29,15 +29,15 @@ pub use arrivals::Capacity;
 pub use check::JobsAnalysis;
 pub use slow::Slow;
 
-/// A client waits this long for a job before its outcome counts as unknown.
+/// A client waits this long for a job to complete before the outcome counts as unknown.
 const JOB_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of attempts to ask a node which jobs it has executed.
-const ATTEMPTS_MAX: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 
 /// The default number of client threads per node. If no thread is free, jobs queue in arrival order, outside the
-/// cluster's control. The default must therefore cover the backlog: at 70% load, if a four-slot node is five times
-/// slower, a few hundred jobs wait at the first node.
+/// cluster's control. There must therefore be enough threads for the largest backlog. At 70% load, a few hundred jobs
+/// wait at the first node if a four-slot node becomes five times slower.
 const THREADS_PER_NODE: usize = 400;
 
 /// The jobs workload.
@@ -106,7 +106,7 @@ impl Workload for Jobs {
                  {JOBS_PER_SECOND}"
             ));
         }
-        settings.require_all_nodes("jobs asks every node", THREADS_PER_NODE)
+        settings.require_thread_per_node("jobs asks every node", THREADS_PER_NODE)
     }
 
     fn default_concurrency(&self, nodes: usize) -> usize {
@@ -123,36 +123,37 @@ impl Workload for Jobs {
 
     /// Returns the load, as a fraction of the cluster's capacity.
     fn traffic(&self, settings: &Settings) -> f64 {
-        match settings.rate > 0.0 {
-            true => settings.options.get("load"),
-            false => 0.0,
+        if settings.rate > 0.0 {
+            settings.options.get("load")
+        } else {
+            0.0
         }
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        let executed = EachNode::new(&settings.nodes, ATTEMPTS_MAX, |node| {
+        let final_queries = EachNode::new(&settings.nodes, MAX_ATTEMPTS, |node| {
             let value = Value::map([("node", node.into())]);
             Invocation::new("executed", value).with("final?", true)
         });
         Phases::main(Arrivals::new(settings)).then(FinalPhase {
-            generator: Box::new(executed),
+            generator: Box::new(final_queries),
             limit: None,
         })
     }
 
     fn client(&self, settings: &Settings) -> Box<dyn Client> {
         let nodes = settings.nodes.clone();
-        Box::new(ByFields(move |f: &str, fields: &mut Fields<'_>| {
+        Box::new(MapClient(move |f: &str, fields: &mut Fields<'_>| {
             Ok(vec![match f {
                 "job" => ("worker", fields.take_one_of("worker", &nodes)?),
-                _ => ("jobs", executed(fields.take("jobs")?)?),
+                _ => ("jobs", parse_executed_jobs(fields.take("jobs")?)?),
             }])
         }))
     }
 
     fn set_up(&self, settings: &Settings, node: &str) -> Option<SetUp> {
-        let number = settings.nodes.iter().position(|name| name == node)?;
-        let capacity = Capacity::of_node(number, settings);
+        let node_index = settings.nodes.iter().position(|name| name == node)?;
+        let capacity = Capacity::of_node(node_index, settings);
         Some(SetUp {
             request: capacity.request(),
             reply_type: "capacity_ok".into(),
@@ -161,8 +162,8 @@ impl Workload for Jobs {
     }
 
     fn faults(&self, settings: &Settings) -> Vec<FaultSpec> {
-        let slow = Slow::new(settings);
-        let spec = FaultSpec::new("slow", move || slow.clone())
+        let fault = Slow::new(settings);
+        let spec = FaultSpec::new("slow", move || fault.clone())
             .describe("slow node", "a node is five times slower")
             .recorded_as("slow", "recover-speed");
         vec![spec]
@@ -183,7 +184,7 @@ impl Workload for Jobs {
 }
 
 /// Parses the list of jobs that a node has executed: `[["j5", 1], …]`.
-fn executed(jobs: &Json) -> Result<Value, Malformed> {
+fn parse_executed_jobs(jobs: &Json) -> Result<Value, Malformed> {
     let malformed = || Malformed(format!("jobs must be a list of [job, count], not {jobs}"));
     let jobs = jobs.as_array().ok_or_else(malformed)?;
     let entries = jobs

@@ -7,14 +7,14 @@ use crate::edn::Value;
 use crate::nemesis::{Action, Fault, FaultContext, FaultRecord};
 use crate::workload::Settings;
 
-/// The factor by which a unit of work takes longer on a slow node.
-const FACTOR: u64 = 5;
+/// How many times longer a job takes on a slow node.
+const SLOWNESS_FACTOR: u64 = 5;
 
 /// Slows down one node at a time by sending it a `capacity` request.
 #[derive(Clone, Debug)]
 pub struct Slow {
     capacities: Vec<Capacity>,
-    slow: Option<usize>,
+    slow_node: Option<usize>,
 }
 
 impl Slow {
@@ -25,7 +25,7 @@ impl Slow {
             capacities: nodes
                 .map(|node| Capacity::of_node(node, settings))
                 .collect(),
-            slow: None,
+            slow_node: None,
         }
     }
 
@@ -47,16 +47,16 @@ impl Fault for Slow {
     fn start(&mut self, context: &mut FaultContext<'_>) -> FaultRecord {
         let node = (0..self.capacities.len()).choose(context.rng);
         let node = node.expect("a cluster has nodes");
-        self.slow = Some(node);
+        self.slow_node = Some(node);
         FaultRecord {
             f: "slow",
             request: Value::keyword("one"),
-            result: self.set_slowness(node, FACTOR, context),
+            result: self.set_slowness(node, SLOWNESS_FACTOR, context),
         }
     }
 
     fn stop(&mut self, context: &mut FaultContext<'_>) -> FaultRecord {
-        let result = match self.slow.take() {
+        let result = match self.slow_node.take() {
             Some(node) => self.set_slowness(node, 1, context),
             None => Value::Nil,
         };
@@ -68,6 +68,6 @@ impl Fault for Slow {
     }
 
     fn name(&self) -> String {
-        format!("slow one, {FACTOR} times")
+        format!("slow one, {SLOWNESS_FACTOR} times")
     }
 }

@@ -1,4 +1,4 @@
-//! The kafka client, which tracks its assigned keys and its position in each.
+//! The kafka client, which tracks its assigned keys and its read position in each key's log.
 
 use std::collections::BTreeMap;
 
@@ -9,21 +9,21 @@ use crate::edn::Value;
 use crate::generator::Invocation;
 use crate::workload::{Client, Fields, Malformed, Step};
 
-/// A client. Initially it has no assigned keys.
+/// A client of the kafka workload. A new client has no assigned keys.
 #[derive(Default)]
 pub(super) struct KafkaClient {
     /// The next offset to read for each assigned key.
     positions: BTreeMap<String, i64>,
-    /// The outcome of a poll whose offsets are being committed.
-    polled: Option<Value>,
+    /// The result of the current poll. It is held here while the client commits the polled offsets.
+    pending_poll_result: Option<Value>,
 }
 
 impl Client for KafkaClient {
     fn invoke(&mut self, invocation: &Invocation) -> Step {
-        self.polled = None;
+        self.pending_poll_result = None;
         match &*invocation.f {
             "send" => {
-                let (key, message) = sent(invocation);
+                let (key, message) = key_and_message(invocation);
                 Step::Call(json!({ "type": "send", "key": key, "msg": message.to_json() }))
             }
             "poll" => Step::Call(json!({ "type": "poll", "offsets": self.positions })),
@@ -41,25 +41,30 @@ impl Client for KafkaClient {
     }
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
-        match (&*invocation.f, self.polled.take()) {
+        match (&*invocation.f, self.pending_poll_result.take()) {
             ("send", _) => {
                 let mut fields = Fields::of(body, "send_ok")?;
                 let offset = fields.take_integer("offset")?;
                 fields.end()?;
-                let (key, message) = sent(invocation);
-                let sent = Value::Vector([offset, message.clone()].into());
-                Ok(Step::Ok(micro_op_value("send", [key.into(), sent])))
+                let (key, message) = key_and_message(invocation);
+                let offset_and_message = Value::Vector([offset, message.clone()].into());
+                Ok(Step::Ok(micro_op_value(
+                    "send",
+                    [key.into(), offset_and_message],
+                )))
             }
-            ("poll", None) => self.take_messages(body),
-            ("poll", Some(polled)) => {
+            ("poll", None) => self.handle_poll_reply(body),
+            ("poll", Some(poll_result)) => {
                 Fields::of(body, "commit_offsets_ok")?.end()?;
-                Ok(Step::Ok(polled))
+                Ok(Step::Ok(poll_result))
             }
             _ => {
                 let mut fields = Fields::of(body, "list_committed_offsets_ok")?;
-                let committed = fields.take_object("offsets")?;
+                let committed_offsets = fields.take_object("offsets")?;
                 fields.end()?;
-                committed.values().try_for_each(|at| offset(at).map(drop))?;
+                committed_offsets
+                    .values()
+                    .try_for_each(|offset| parse_offset(offset).map(drop))?;
                 self.assign(&assigned_keys(invocation));
                 Ok(Step::Ok(invocation.value.clone()))
             }
@@ -68,58 +73,59 @@ impl Client for KafkaClient {
 }
 
 impl KafkaClient {
-    /// Handles a poll's reply: advances the positions past the returned messages, and commits them if there are any.
+    /// Handles the reply to a poll. If the reply contains messages, advances the read positions past them and commits
+    /// their offsets.
     ///
     /// The positions advance before the commit, and are not rolled back if the commit fails.
-    fn take_messages(&mut self, body: &Json) -> Result<Step, Malformed> {
+    fn handle_poll_reply(&mut self, body: &Json) -> Result<Step, Malformed> {
         let mut fields = Fields::of(body, "poll_ok")?;
         let logs = fields.take_object("msgs")?.iter();
         fields.end()?;
-        let logs = logs.map(|(key, messages)| Ok((key, log(messages)?)));
+        let logs = logs.map(|(key, messages)| Ok((key, parse_log(messages)?)));
         let logs: Vec<(&String, Log<'_>)> = logs.collect::<Result<_, _>>()?;
 
-        let mut highest = BTreeMap::new();
+        let mut highest_offsets = BTreeMap::new();
         for (key, log) in &logs {
-            let last = log.iter().map(|(offset, _)| *offset).max();
+            let last_offset = log.iter().map(|(offset, _)| *offset).max();
             let position = self.positions.entry((*key).clone()).or_default();
-            *position = (*position).max(last.map_or(0, |last| last.saturating_add(1)));
-            highest.extend(last.map(|last| (*key, last)));
+            *position = (*position).max(last_offset.map_or(0, |offset| offset.saturating_add(1)));
+            highest_offsets.extend(last_offset.map(|offset| (*key, offset)));
         }
-        let polled = polled(&logs);
-        if highest.is_empty() {
-            return Ok(Step::Ok(polled));
+        let poll_result = poll_result_value(&logs);
+        if highest_offsets.is_empty() {
+            return Ok(Step::Ok(poll_result));
         }
-        self.polled = Some(polled);
+        self.pending_poll_result = Some(poll_result);
         Ok(Step::Call(
-            json!({ "type": "commit_offsets", "offsets": highest }),
+            json!({ "type": "commit_offsets", "offsets": highest_offsets }),
         ))
     }
 
-    /// Replaces the assigned keys. A new key starts at offset 0, as in Maelstrom's client, which requests the committed
-    /// offsets but ignores them. A run's metrics depend on this behavior.
+    /// Replaces the assigned keys. A newly assigned key starts at offset 0. This matches Maelstrom's client, which
+    /// requests the committed offsets but ignores them. A run's metrics depend on this behavior.
     fn assign(&mut self, keys: &[&str]) {
-        let old = std::mem::take(&mut self.positions);
-        let position = |key: &str| old.get(key).copied().unwrap_or(0);
+        let old_positions = std::mem::take(&mut self.positions);
+        let position = |key: &str| old_positions.get(key).copied().unwrap_or(0);
         let keys = keys.iter().copied();
         self.positions = keys.map(|key| (key.to_owned(), position(key))).collect();
     }
 }
 
-/// Messages of one key with their offsets.
+/// The messages of one key, each with its offset.
 type Log<'a> = Vec<(i64, &'a Json)>;
 
 /// Parses the messages of one key in a poll's reply. `null` counts as an empty list.
-fn log(messages: &Json) -> Result<Log<'_>, Malformed> {
+fn parse_log(messages: &Json) -> Result<Log<'_>, Malformed> {
     match messages {
-        Json::Array(messages) => messages.iter().map(message).collect(),
+        Json::Array(messages) => messages.iter().map(parse_message).collect(),
         Json::Null => Ok(Vec::new()),
         other => Err(Malformed(format!("messages must be a list, not {other}"))),
     }
 }
 
-fn message(pair: &Json) -> Result<(i64, &Json), Malformed> {
+fn parse_message(pair: &Json) -> Result<(i64, &Json), Malformed> {
     match pair.as_array().map(Vec::as_slice) {
-        Some([at, message]) => Ok((offset(at)?, message)),
+        Some([offset, message]) => Ok((parse_offset(offset)?, message)),
         _ => Err(Malformed(format!(
             "a message must be [offset, message], not {pair}"
         ))),
@@ -127,7 +133,7 @@ fn message(pair: &Json) -> Result<(i64, &Json), Malformed> {
 }
 
 /// Returns the result of a poll in the history's format: `[[:poll {"7" [[5 9]]}]]`.
-fn polled(logs: &[(&String, Log<'_>)]) -> Value {
+fn poll_result_value(logs: &[(&String, Log<'_>)]) -> Value {
     let pair = |(offset, message): &(i64, &Json)| {
         Value::Vector([(*offset).into(), Value::from_json(message)].into())
     };
@@ -138,14 +144,14 @@ fn polled(logs: &[(&String, Log<'_>)]) -> Value {
     micro_op_value("poll", [Value::Map(logs.collect())])
 }
 
-fn offset(value: &Json) -> Result<i64, Malformed> {
+fn parse_offset(value: &Json) -> Result<i64, Malformed> {
     value
         .as_i64()
         .ok_or_else(|| Malformed(format!("an offset must be an integer, not {value}")))
 }
 
-/// Returns the key and the message of a send, `[[:send key message]]`.
-fn sent(invocation: &Invocation) -> (&str, &Value) {
+/// Returns the key and the message of a `send` operation, whose value is `[[:send key message]]`.
+fn key_and_message(invocation: &Invocation) -> (&str, &Value) {
     let micro_op = invocation
         .value
         .as_seq()
@@ -156,7 +162,7 @@ fn sent(invocation: &Invocation) -> (&str, &Value) {
     }
 }
 
-/// Returns the keys of an assign.
+/// Returns the keys of an `assign` operation.
 fn assigned_keys(invocation: &Invocation) -> Vec<&str> {
     let keys = invocation.value.as_seq().unwrap_or_default().iter();
     keys.filter_map(Value::as_str).collect()

@@ -7,32 +7,32 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::offsets::{Key, Offsets, highest_offsets};
+use super::offsets::{Key, OffsetTracker, highest_offsets};
 use super::{assign, crash, poll};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Operation, Process};
 
-/// The maximum time between two polls of a thread. The mean is half of it.
-const POLL_GAP_MAX: Duration = Duration::from_millis(400);
+/// The maximum time between two polls of a thread. Gaps are uniformly distributed, so the mean is half of this value.
+const MAX_POLL_GAP: Duration = Duration::from_millis(400);
 
-/// Each thread crashes its client, is assigned every key that was ever written, and polls until it reaches the end of
-/// each log.
+/// The generator of the final phase. Each thread first replaces its client with a `crash` operation. It then assigns
+/// itself every key that was ever written, and polls until it reaches the end of each log.
 ///
 /// If a poll times out, the thread continues with a new client that has no assigned keys, and keeps polling until the
 /// phase's time limit. Maelstrom behaves the same way.
 pub(super) struct FinalReads {
-    offsets: Rc<RefCell<Offsets>>,
+    offsets: Rc<RefCell<OffsetTracker>>,
     /// One reader per thread. Empty until the phase starts.
     readers: Vec<Reader>,
 }
 
-/// The remaining work of one thread.
+/// One thread's progress through the final phase.
 struct Reader {
     stage: Stage,
     /// The earliest time of the next operation.
-    due: Duration,
+    next_op_time: Duration,
     /// The keys that the thread has not finished reading, each with its last offset.
-    missing: BTreeMap<Key, i64>,
+    unfinished_keys: BTreeMap<Key, i64>,
 }
 
 #[derive(Clone, Copy)]
@@ -44,24 +44,24 @@ enum Stage {
 
 impl FinalReads {
     /// Creates a final phase that reads up to the `offsets` that are known when it starts.
-    pub fn new(offsets: Rc<RefCell<Offsets>>) -> FinalReads {
+    pub fn new(offsets: Rc<RefCell<OffsetTracker>>) -> FinalReads {
         FinalReads {
             offsets,
             readers: Vec::new(),
         }
     }
 
-    fn begin(&mut self, threads: usize) {
+    fn create_readers(&mut self, thread_count: usize) {
         let offsets = self.offsets.borrow();
         let reader = || Reader {
             stage: Stage::Crash,
-            due: Duration::ZERO,
-            missing: offsets.highest.clone(),
+            next_op_time: Duration::ZERO,
+            unfinished_keys: offsets.highest.clone(),
         };
-        self.readers = (0..threads).map(|_| reader()).collect();
+        self.readers = (0..thread_count).map(|_| reader()).collect();
     }
 
-    fn invocation(&mut self, thread: usize, turn: &mut Turn<'_>) -> Invocation {
+    fn next_invocation(&mut self, thread: usize, context: &mut Turn<'_>) -> Invocation {
         let reader = &mut self.readers[thread];
         match reader.stage {
             Stage::Crash => {
@@ -74,7 +74,8 @@ impl FinalReads {
                 assign(offsets.highest.keys()).with("seek-to-beginning?", true)
             }
             Stage::Poll => {
-                reader.due = turn.now + POLL_GAP_MAX.mul_f64(turn.rng.random::<f64>());
+                reader.next_op_time =
+                    context.now + MAX_POLL_GAP.mul_f64(context.rng.random::<f64>());
                 poll().with("poll-ms", 1000)
             }
         }
@@ -82,26 +83,29 @@ impl FinalReads {
 }
 
 impl Generator for FinalReads {
-    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
+    fn next(&mut self, context: &mut Turn<'_>) -> Next {
         if self.readers.is_empty() {
-            self.begin(turn.threads.len());
+            self.create_readers(context.threads.len());
         }
         let readers = &self.readers;
-        if readers.iter().all(|reader| reader.missing.is_empty()) {
+        if readers
+            .iter()
+            .all(|reader| reader.unfinished_keys.is_empty())
+        {
             return Next::Done;
         }
-        let now = turn.now;
+        let now = context.now;
         let is_due = |thread: usize| {
             let reader = &readers[thread];
-            !reader.missing.is_empty() && reader.due <= now
+            !reader.unfinished_keys.is_empty() && reader.next_op_time <= now
         };
-        if let Some(thread) = turn.threads.random_free_among(turn.rng, is_due) {
-            return Next::invoke(thread, now, self.invocation(thread, turn));
+        if let Some(thread) = context.threads.random_free_among(context.rng, is_due) {
+            return Next::invoke(thread, now, self.next_invocation(thread, context));
         }
-        let idle = (0..readers.len()).filter(|&thread| turn.threads.is_free(thread));
-        let idle = idle.map(|thread| &readers[thread]);
-        let waiting = idle.filter(|reader| !reader.missing.is_empty());
-        Next::Wait(waiting.map(|reader| reader.due).min())
+        let idle_threads = (0..readers.len()).filter(|&thread| context.threads.is_free(thread));
+        let idle_readers = idle_threads.map(|thread| &readers[thread]);
+        let waiting_readers = idle_readers.filter(|reader| !reader.unfinished_keys.is_empty());
+        Next::Wait(waiting_readers.map(|reader| reader.next_op_time).min())
     }
 
     fn observe(&mut self, operation: &Operation) {
@@ -112,10 +116,13 @@ impl Generator for FinalReads {
             return;
         }
         let thread = process as usize % self.readers.len();
-        let missing = &mut self.readers[thread].missing;
-        for (key, polled) in highest_offsets(operation, "poll") {
-            if missing.get(&key).is_some_and(|&end| end <= polled) {
-                missing.remove(&key);
+        let unfinished_keys = &mut self.readers[thread].unfinished_keys;
+        for (key, polled_offset) in highest_offsets(operation, "poll") {
+            if unfinished_keys
+                .get(&key)
+                .is_some_and(|&last_offset| last_offset <= polled_offset)
+            {
+                unfinished_keys.remove(&key);
             }
         }
     }

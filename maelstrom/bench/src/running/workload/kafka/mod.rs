@@ -1,8 +1,8 @@
-//! Kafka: append-only logs, from which every acknowledged message must be read in order.
+//! The kafka workload: append-only logs. Every acknowledged message must be read, and reads must follow log order.
 //!
-//! Clients `send` messages to keys, and `poll` their assigned keys from their current positions. Occasionally a client
-//! is `assign`ed different keys, or crashes and is replaced. In the final phase, every client reads all logs from the
-//! beginning.
+//! Clients `send` messages to keys, and `poll` their assigned keys from their current positions. Occasionally, an
+//! `assign` operation changes a client's keys, or a `crash` operation replaces the client. In the final phase, every
+//! client reads all logs from the beginning.
 
 mod client;
 mod finale;
@@ -25,10 +25,10 @@ use crate::history::History;
 use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
 use finale::FinalReads;
-use offsets::{Key, Offsets};
-use traffic::Traffic;
+use offsets::{Key, OffsetTracker};
+use traffic::TrafficGenerator;
 
-/// The final phase is cut off after this time, whether or not every client has read everything.
+/// The final phase ends after this time, whether or not every client has read everything.
 const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The kafka workload.
@@ -71,8 +71,8 @@ impl Workload for Kafka {
     /// Accepts only sends. A poll depends on the client's positions, so it cannot be derived from a single request.
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
         let (key, message) = (request.get("key")?.as_str()?, request.get("msg")?);
-        let sent = [key.into(), Value::from_json(message)];
-        (request["type"] == "send").then(|| Invocation::new("send", micro_op_value("send", sent)))
+        let fields = [key.into(), Value::from_json(message)];
+        (request["type"] == "send").then(|| Invocation::new("send", micro_op_value("send", fields)))
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
@@ -92,8 +92,8 @@ impl Workload for Kafka {
 
     fn phases(&self, settings: &Settings) -> Phases {
         // The main phase records the offsets that the final phase must reach.
-        let offsets: Rc<RefCell<Offsets>> = Rc::default();
-        let traffic = Traffic::new(settings, Rc::clone(&offsets));
+        let offsets: Rc<RefCell<OffsetTracker>> = Rc::default();
+        let traffic = TrafficGenerator::new(settings, Rc::clone(&offsets));
         Phases::main(Stagger::new(settings.rate, traffic)).then(FinalPhase {
             generator: Box::new(FinalReads::new(offsets)),
             limit: Some(FINAL_PHASE_LIMIT),

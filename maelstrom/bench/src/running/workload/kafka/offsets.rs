@@ -8,53 +8,56 @@ use crate::history::{Kind, Operation};
 /// The key of a log: a number for generated operations, or any string for a manual request.
 pub(super) type Key = Value;
 
-/// The offsets returned by sends and polls.
+/// Tracks the offsets that sends and polls have returned.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Offsets {
+pub(super) struct OffsetTracker {
     /// The highest offset of each key that any client sent or polled.
     pub highest: BTreeMap<Key, i64>,
     /// The keys with an acknowledged message that no poll has reached yet.
-    pub unseen: BTreeMap<Key, Unseen>,
+    pub unseen: BTreeMap<Key, KeyProgress>,
 }
 
-/// How far a key has been written and read since polls last caught up with sends.
+/// The highest sent and polled offsets of one key. Both are reset whenever the polled offset catches up with the sent
+/// offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Unseen {
+pub(super) struct KeyProgress {
     /// The highest offset that a send returned, or -1.
     pub sent: i64,
     /// The highest offset that a poll returned, or -1.
     pub polled: i64,
 }
 
-impl Offsets {
+impl OffsetTracker {
     /// Updates the offsets from a history entry.
     pub fn observe(&mut self, operation: &Operation) {
         for (key, sent) in highest_offsets(operation, "send") {
-            self.note(key, Unseen { sent, polled: -1 });
+            self.record_progress(key, KeyProgress { sent, polled: -1 });
         }
         for (key, polled) in highest_offsets(operation, "poll") {
-            self.note(key, Unseen { sent: -1, polled });
+            self.record_progress(key, KeyProgress { sent: -1, polled });
         }
     }
 
-    /// Records new offsets. A key is removed from `unseen` once polls catch up with sends. As in Maelstrom, a send that
-    /// is acknowledged after its message was polled therefore counts as unseen.
-    fn note(&mut self, key: Key, new: Unseen) {
+    /// Records new offsets. A key is removed from `unseen` once its polled offset catches up with its sent offset. As a
+    /// result, a message counts as unseen if its acknowledgement arrives after it was polled. Maelstrom behaves the
+    /// same way.
+    fn record_progress(&mut self, key: Key, update: KeyProgress) {
         let highest = self.highest.entry(key.clone()).or_insert(-1);
-        *highest = (*highest).max(new.sent).max(new.polled);
-        let unseen = self.unseen.entry(key.clone()).or_insert(Unseen {
+        *highest = (*highest).max(update.sent).max(update.polled);
+        let unseen = self.unseen.entry(key.clone()).or_insert(KeyProgress {
             sent: -1,
             polled: -1,
         });
-        unseen.sent = unseen.sent.max(new.sent);
-        unseen.polled = unseen.polled.max(new.polled);
+        unseen.sent = unseen.sent.max(update.sent);
+        unseen.polled = unseen.polled.max(update.polled);
         if unseen.polled >= unseen.sent {
             self.unseen.remove(&key);
         }
     }
 }
 
-/// Returns the highest offset of each key in `operation`, if it is a successful `f`.
+/// Returns the highest offset of each key in `operation`. Returns nothing unless the operation succeeded and its name
+/// is `f`.
 pub(super) fn highest_offsets(operation: &Operation, f: &str) -> Vec<(Key, i64)> {
     if operation.kind != Kind::Ok || operation.f != f {
         return Vec::new();
@@ -69,11 +72,11 @@ pub(super) fn highest_offsets(operation: &Operation, f: &str) -> Vec<(Key, i64)>
 fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     let offset = |pair: &Value| pair.as_seq()?.first()?.as_int();
     match micro_op {
-        [_, key, pair] => key_of(key).zip(offset(pair)).into_iter().collect(),
+        [_, key, pair] => parse_key(key).zip(offset(pair)).into_iter().collect(),
         [_, Value::Map(logs)] => {
             let log = |(key, log): (&Value, &Value)| {
                 let highest = log.as_seq()?.iter().filter_map(offset).max();
-                key_of(key).zip(highest)
+                parse_key(key).zip(highest)
             };
             logs.iter().filter_map(log).collect()
         }
@@ -81,7 +84,7 @@ fn highest_offsets_in_micro_op(micro_op: &[Value]) -> Vec<(Key, i64)> {
     }
 }
 
-fn key_of(name: &Value) -> Option<Key> {
+fn parse_key(name: &Value) -> Option<Key> {
     let text = name.as_str()?;
     let number = text.parse::<u64>().ok().filter(|n| n.to_string() == text);
     Some(number.map_or_else(|| name.clone(), Value::from))
@@ -94,12 +97,12 @@ mod tests {
     use super::*;
     use crate::history::{History, read_file};
 
-    fn recorded() -> Vec<(String, History)> {
-        let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
-        let runs = std::fs::read_dir(golden).expect("golden histories");
-        let names = runs.map(|run| run.expect("a folder").path());
-        let kafka = names.filter(|path| path.to_string_lossy().contains("/kafka-"));
-        kafka
+    fn golden_histories() -> Vec<(String, History)> {
+        let golden_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
+        let runs = std::fs::read_dir(golden_dir).expect("golden histories");
+        let paths = runs.map(|run| run.expect("a folder").path());
+        let kafka_paths = paths.filter(|path| path.to_string_lossy().contains("/kafka-"));
+        kafka_paths
             .map(|path| {
                 let history = read_file(&path.join("history.edn.gz")).expect("a history");
                 (path.display().to_string(), history)
@@ -107,20 +110,20 @@ mod tests {
             .collect()
     }
 
-    fn extra<'a>(operation: &'a Operation, name: &str) -> Option<&'a Value> {
+    fn extra_field<'a>(operation: &'a Operation, name: &str) -> Option<&'a Value> {
         let mut extra = operation.extra.iter();
         extra.find(|(key, _)| key == name).map(|(_, value)| value)
     }
 
     #[test]
-    fn assigned_and_unseen_keys_match_maelstroms_histories() {
+    fn tracked_keys_match_maelstrom_histories() {
         let (mut unseen_assigns, mut final_assigns) = (0, 0);
-        for (name, history) in recorded() {
-            let mut offsets = Offsets::default();
+        for (name, history) in golden_histories() {
+            let mut offsets = OffsetTracker::default();
             for operation in history.iter() {
-                let extra =
-                    |name| extra(operation, name).filter(|_| operation.kind == Kind::Invoke);
-                if let Some(unseen) = extra("unseen") {
+                let invocation_field =
+                    |name| extra_field(operation, name).filter(|_| operation.kind == Kind::Invoke);
+                if let Some(unseen) = invocation_field("unseen") {
                     let expected = offsets.unseen.iter().map(|(key, unseen)| {
                         let sent = ("sent", unseen.sent.into());
                         let polled = ("polled", unseen.polled.into());
@@ -130,7 +133,7 @@ mod tests {
                     assert_eq!(*unseen, expected, "{name}, {operation:?}");
                     unseen_assigns += 1;
                 }
-                if extra("seek-to-beginning?").is_some() {
+                if invocation_field("seek-to-beginning?").is_some() {
                     let expected = offsets.highest.keys().map(Key::to_string);
                     assert_eq!(operation.value, Value::vector(expected), "{name}");
                     final_assigns += 1;

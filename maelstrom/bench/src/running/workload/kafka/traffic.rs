@@ -1,4 +1,4 @@
-//! The main phase: sends and polls, with occasional assigns and crashes.
+//! Generates the main phase: mostly `send` and `poll` operations, and an occasional `assign` or `crash`.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::offsets::Offsets;
+use super::offsets::OffsetTracker;
 use super::{assign, crash, poll, send};
 use crate::edn::Value;
 use crate::generator::{Access, Generator, Invocation, KeyPool, Next, Turn};
@@ -14,57 +14,57 @@ use crate::history::Operation;
 use crate::seed::ChaCha8Rng;
 use crate::workload::Settings;
 
-/// On average, one in this many operations is an assign.
+/// On average, one in this many operations is an `assign`.
 const OPERATIONS_PER_ASSIGN: u32 = 64;
-/// On average, one in this many assigns includes the keys with unseen messages.
+/// On average, one in this many `assign` operations also includes every key with messages that no client has polled.
 const ASSIGNS_PER_CATCH_UP: u32 = 3;
-/// Each client crashes this often, on average.
-const CRASH_PERIOD: Duration = Duration::from_secs(30);
+/// The mean time between two crashes of the same client.
+const MEAN_CRASH_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Generates the operations of the main phase, each as soon as a thread is free.
-pub(super) struct Traffic {
+pub(super) struct TrafficGenerator {
     keys: KeyPool,
-    /// The operation that an assign postponed.
-    postponed: Option<Access>,
+    /// An operation that was sampled but postponed, because an `assign` took its place.
+    postponed_access: Option<Access>,
     next_crash: Option<Duration>,
-    crash_gap_max: Duration,
-    offsets: Rc<RefCell<Offsets>>,
+    max_crash_gap: Duration,
+    offsets: Rc<RefCell<OffsetTracker>>,
 }
 
-impl Traffic {
+impl TrafficGenerator {
     /// Creates a generator that keeps `offsets` up to date.
-    pub fn new(settings: &Settings, offsets: Rc<RefCell<Offsets>>) -> Traffic {
-        let clients = settings.concurrency.max(1) as f64;
-        Traffic {
+    pub fn new(settings: &Settings, offsets: Rc<RefCell<OffsetTracker>>) -> TrafficGenerator {
+        let client_count = settings.concurrency.max(1) as f64;
+        TrafficGenerator {
             keys: KeyPool::new(
                 settings.options.get("key-count"),
                 settings.options.get("max-writes-per-key"),
             ),
-            postponed: None,
+            postponed_access: None,
             next_crash: None,
-            crash_gap_max: CRASH_PERIOD.mul_f64(2.0 / clients),
+            max_crash_gap: MEAN_CRASH_INTERVAL.mul_f64(2.0 / client_count),
             offsets,
         }
     }
 
-    /// Returns whether the next operation is a crash. Other operations are always due, so a crash that is due is chosen
-    /// with probability 1/2.
-    fn crashes(&mut self, turn: &mut Turn<'_>) -> bool {
-        let due = *self.next_crash.get_or_insert(turn.now);
-        let crashes = due <= turn.now && turn.rng.random();
-        if crashes {
-            let gap = self.crash_gap_max.mul_f64(turn.rng.random::<f64>());
-            self.next_crash = Some(turn.now + gap);
+    /// Decides whether the next operation is a crash, and if so, schedules the following crash. A crash that is due
+    /// competes with the regular operations, which are always due, so it is chosen with probability 1/2.
+    fn decide_crash(&mut self, context: &mut Turn<'_>) -> bool {
+        let crash_time = *self.next_crash.get_or_insert(context.now);
+        let should_crash = crash_time <= context.now && context.rng.random();
+        if should_crash {
+            let gap = self.max_crash_gap.mul_f64(context.rng.random::<f64>());
+            self.next_crash = Some(context.now + gap);
         }
-        crashes
+        should_crash
     }
 
-    /// Returns a send or a poll. Occasionally returns an assign instead, and postpones the sampled operation.
-    fn draw(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let access = self.postponed.take();
+    /// Samples a `send` or a `poll`. Occasionally returns an `assign` instead, and postpones the sampled operation.
+    fn sample_operation(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
+        let access = self.postponed_access.take();
         let access = access.unwrap_or_else(|| self.keys.draw(rng));
         if rng.random_ratio(1, OPERATIONS_PER_ASSIGN) {
-            self.postponed = Some(access);
+            self.postponed_access = Some(access);
             return self.sample_assign(access.key(), rng);
         }
         match access {
@@ -73,8 +73,8 @@ impl Traffic {
         }
     }
 
-    /// Returns an assign of `key`. Sometimes it also includes every key with an acknowledged message that no client has
-    /// polled, because old keys would otherwise rarely be read again.
+    /// Returns an `assign` operation for `key`. Sometimes the operation also includes every key with an acknowledged
+    /// message that no client has polled, because old keys would otherwise rarely be read again.
     fn sample_assign(&self, key: u64, rng: &mut ChaCha8Rng) -> Invocation {
         let offsets = self.offsets.borrow();
         let (key, unseen) = (&Value::from(key), &offsets.unseen);
@@ -94,16 +94,17 @@ impl Traffic {
     }
 }
 
-impl Generator for Traffic {
-    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let Some(thread) = turn.threads.next_free() else {
+impl Generator for TrafficGenerator {
+    fn next(&mut self, context: &mut Turn<'_>) -> Next {
+        let Some(thread) = context.threads.next_free() else {
             return Next::Wait(None);
         };
-        let invocation = match self.crashes(turn) {
-            true => crash(),
-            false => self.draw(turn.rng),
+        let invocation = if self.decide_crash(context) {
+            crash()
+        } else {
+            self.sample_operation(context.rng)
         };
-        Next::invoke(thread, turn.now, invocation)
+        Next::invoke(thread, context.now, invocation)
     }
 
     fn observe(&mut self, operation: &Operation) {

@@ -1,7 +1,7 @@
 //! The leader-election workload: clients repeatedly ask every node for the current leader and term.
 //!
-//! A *tenure* is a pair of a leader and a term. A *claim* is a reply in which a node names itself as the leader. From
-//! the claims, the checker derives an interval during which each tenure must have lasted, and looks for overlaps.
+//! A *tenure* is one node's leadership in one term. A *claim* is a reply in which a node names itself as the leader.
+//! From the claims, the checker derives an interval during which each tenure must have lasted, and looks for overlaps.
 
 mod check;
 mod generator;
@@ -18,12 +18,12 @@ use crate::check::Analysis;
 use crate::edn::Value;
 use crate::generator::{Access, EachNode, Invocation, Stagger};
 use crate::history::{History, Operation};
-use generator::EveryNode;
+use generator::RoundRobinQueries;
 
 pub use check::{LeaderElectionAnalysis, Tenure};
 
 /// The minimum reply timeout. Clients wait ten times the mean latency if that is longer.
-const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
+const MIN_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The leader-election workload.
 #[derive(Clone, Copy, Debug)]
@@ -58,7 +58,7 @@ impl Workload for LeaderElection {
     }
 
     fn validate(&self, settings: &Settings) -> Result<(), String> {
-        settings.require_all_nodes("leader-election asks every node", 1)
+        settings.require_thread_per_node("leader-election asks every node", 1)
     }
 
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
@@ -69,7 +69,7 @@ impl Workload for LeaderElection {
         vec![leader_query(node)]
     }
 
-    /// Only a node that names itself proves that there is a leader.
+    /// A reply proves that there is a leader only if the node reports itself as the leader.
     fn shows_progress(&self, completion: &Operation) -> bool {
         completion.value.get("leader") == completion.value.get("node")
     }
@@ -79,8 +79,8 @@ impl Workload for LeaderElection {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        let main = EveryNode::new(settings.nodes.clone());
-        Phases::main(Stagger::new(settings.rate, main)).then(FinalPhase {
+        let queries = RoundRobinQueries::new(settings.nodes.clone());
+        Phases::main(Stagger::new(settings.rate, queries)).then(FinalPhase {
             generator: Box::new(EachNode::new(&settings.nodes, 1, |node| {
                 leader_query(node).with("final?", true)
             })),
@@ -98,7 +98,7 @@ impl Workload for LeaderElection {
         Rules {
             idempotent: vec!["leader".into()],
             reusable: true,
-            timeout: (settings.latency * 10).max(REPLY_TIMEOUT),
+            timeout: (settings.latency * 10).max(MIN_REPLY_TIMEOUT),
             ..Rules::default()
         }
     }
@@ -123,11 +123,11 @@ impl Client for LeaderClient {
     }
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
-        let in_body = |Malformed(problem)| Malformed(format!("{problem}: {body}"));
+        let append_body = |Malformed(problem)| Malformed(format!("{problem}: {body}"));
         let mut fields = Fields::of(body, "leader_ok")?;
         let leader = fields.take_one_of("leader", &self.nodes);
-        let leader = leader.map_err(in_body)?;
-        let term = fields.take_integer("term").map_err(in_body)?;
+        let leader = leader.map_err(append_body)?;
+        let term = fields.take_integer("term").map_err(append_body)?;
         fields.end()?;
         Ok(Step::Ok(Value::map([
             ("node", invocation.value.clone()),

@@ -1,8 +1,8 @@
 //! The lin-kv workload: independent registers, each of which must be linearizable.
 //!
-//! Checking linearizability is expensive, so each register is used only briefly, by a small group of two threads per
-//! node. A group moves to a fresh key once too many processes have used the current key. Every operation with an
-//! unknown outcome adds a process.
+//! Checking linearizability is expensive, so each register is used only briefly, by one group of client threads. A
+//! group has two threads per node, and moves to a fresh key once too many processes have used its current key. As in
+//! Jepsen, a thread continues as a new process after every operation with an unknown outcome.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -21,9 +21,9 @@ use crate::generator::{Access, Generator, Invocation, Next, Stagger, Threads, Tu
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// Maelstrom's limit of processes per key. With 11 or more nodes a single group exceeds it, and Maelstrom never finds a
-/// usable key. Eddy then uses the group size as the limit.
-const PROCESSES_PER_KEY: usize = 20;
+/// Maelstrom's limit on the number of processes per key. With 11 or more nodes, a single group exceeds this limit, and
+/// Maelstrom never finds a usable key. In that case, Eddy uses the group size as the limit.
+const MAX_PROCESSES_PER_KEY: usize = 20;
 
 /// The lin-kv workload.
 #[derive(Clone, Copy, Debug)]
@@ -51,13 +51,14 @@ impl Workload for LinKv {
     }
 
     fn validate(&self, settings: &Settings) -> Result<(), String> {
-        let (threads, group) = (settings.concurrency, 2 * settings.nodes.len());
-        match threads > 0 && threads.is_multiple_of(group) {
-            true => Ok(()),
-            false => Err(format!(
+        let (threads, group_size) = (settings.concurrency, 2 * settings.nodes.len());
+        if threads > 0 && threads.is_multiple_of(group_size) {
+            Ok(())
+        } else {
+            Err(format!(
                 "lin-kv needs a concurrency that is a multiple of twice the number of nodes: \
-                 {threads} is not a multiple of {group} (try --concurrency 2n)"
-            )),
+                 {threads} is not a multiple of {group_size} (try --concurrency 2n)"
+            ))
         }
     }
 
@@ -69,13 +70,15 @@ impl Workload for LinKv {
             "cas" => ("cas", Value::Vector([field("from")?, field("to")?].into())),
             _ => return None,
         };
-        Some(Invocation::new(f, keyed(field("key")?, value)))
+        Some(Invocation::new(f, key_value_pair(field("key")?, value)))
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
         vec![match access {
             Access::Read(key) => read(key),
-            Access::Write(key, value) => Invocation::new("write", keyed(key.into(), value.into())),
+            Access::Write(key, value) => {
+                Invocation::new("write", key_value_pair(key.into(), value.into()))
+            }
         }]
     }
 
@@ -85,20 +88,20 @@ impl Workload for LinKv {
 
     fn phases(&self, settings: &Settings) -> Phases {
         let (nodes, threads) = (settings.nodes.len(), settings.concurrency);
-        let group = 2 * nodes;
-        let registers = Registers {
+        let group_size = 2 * nodes;
+        let generator = RegisterGenerator {
             readers: 0..nodes,
-            groups: (0..threads / group)
-                .map(|i| Group {
-                    threads: i * group..(i + 1) * group,
+            groups: (0..threads / group_size)
+                .map(|i| ThreadGroup {
+                    threads: i * group_size..(i + 1) * group_size,
                     key: None,
-                    seen: BTreeSet::new(),
+                    seen_processes: BTreeSet::new(),
                 })
                 .collect(),
             next_key: 0,
-            processes_max: PROCESSES_PER_KEY.max(group),
+            max_processes: MAX_PROCESSES_PER_KEY.max(group_size),
         };
-        Phases::main(Stagger::new(settings.rate, registers))
+        Phases::main(Stagger::new(settings.rate, generator))
     }
 
     /// Returns the minimum number of threads that this workload needs.
@@ -124,60 +127,64 @@ impl Workload for LinKv {
     }
 }
 
-/// All groups of threads, and the keys they use.
-struct Registers {
-    /// The threads that read. They are all in the first group, and every thread of the other groups writes. This
-    /// matches Maelstrom, which numbers threads globally and not within a group.
+/// Generates register operations, and assigns a key to each group of threads.
+struct RegisterGenerator {
+    /// The reader threads. All readers are in the first group, so the other groups only write. This matches Maelstrom,
+    /// which numbers threads globally rather than per group.
     readers: Range<usize>,
-    groups: Vec<Group>,
+    groups: Vec<ThreadGroup>,
     next_key: u64,
-    processes_max: usize,
+    max_processes: usize,
 }
 
 /// A group of threads that use the same key.
-struct Group {
+struct ThreadGroup {
     threads: Range<usize>,
     key: Option<u64>,
-    /// The processes that have run on these threads since the group moved to the key.
-    seen: BTreeSet<u64>,
+    /// The processes that have run on these threads since the group moved to its current key.
+    seen_processes: BTreeSet<u64>,
 }
 
-impl Generator for Registers {
-    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let free = |threads: &Range<usize>| threads.clone().any(|t| turn.threads.is_free(t));
-        let available = self.groups.iter_mut().filter(|group| free(&group.threads));
-        let Some(group) = available.choose(turn.rng) else {
+impl Generator for RegisterGenerator {
+    fn next(&mut self, context: &mut Turn<'_>) -> Next {
+        let has_free_thread =
+            |threads: &Range<usize>| threads.clone().any(|t| context.threads.is_free(t));
+        let available_groups = self
+            .groups
+            .iter_mut()
+            .filter(|group| has_free_thread(&group.threads));
+        let Some(group) = available_groups.choose(context.rng) else {
             return Next::Wait(None);
         };
-        let (readers, writers) = group.split(&self.readers);
-        let reads = match (free(&readers), free(&writers)) {
-            (true, true) => turn.rng.random_bool(0.5),
+        let (readers, writers) = group.split_readers_and_writers(&self.readers);
+        let is_read = match (has_free_thread(&readers), has_free_thread(&writers)) {
+            (true, true) => context.rng.random_bool(0.5),
             (readers_free, _) => readers_free,
         };
-        let candidates = if reads { readers } else { writers };
-        let thread = turn
+        let candidates = if is_read { readers } else { writers };
+        let thread = context
             .threads
             .next_free_among(|thread| candidates.contains(&thread));
-        let thread = thread.expect("a free thread was seen in this range");
+        let thread = thread.expect("this range has a free thread");
 
-        let key = group.key(turn.threads, self.processes_max, &mut self.next_key);
-        let invocation = if reads {
+        let key = group.current_key(context.threads, self.max_processes, &mut self.next_key);
+        let invocation = if is_read {
             read(key)
         } else {
-            write_or_cas(key, turn.rng)
+            write_or_cas(key, context.rng)
         };
-        Next::invoke(thread, turn.now, invocation)
+        Next::invoke(thread, context.now, invocation)
     }
 }
 
-impl Group {
-    /// Returns the group's current key. Allocates a fresh key on first use, and whenever more than `processes_max`
+impl ThreadGroup {
+    /// Returns the group's current key. Allocates a fresh key on first use, and whenever more than `max_processes`
     /// processes have used the current key.
-    fn key(&mut self, threads: &Threads, processes_max: usize, next_key: &mut u64) -> u64 {
+    fn current_key(&mut self, threads: &Threads, max_processes: usize, next_key: &mut u64) -> u64 {
         let processes = self.threads.clone().map(|thread| threads.process(thread));
-        self.seen.extend(processes.clone());
-        if self.seen.len() > processes_max {
-            self.seen = processes.collect();
+        self.seen_processes.extend(processes.clone());
+        if self.seen_processes.len() > max_processes {
+            self.seen_processes = processes.collect();
             self.key = None;
         }
         *self.key.get_or_insert_with(|| {
@@ -187,28 +194,31 @@ impl Group {
     }
 
     /// Splits the group's threads into readers and writers.
-    fn split(&self, readers: &Range<usize>) -> (Range<usize>, Range<usize>) {
+    fn split_readers_and_writers(&self, readers: &Range<usize>) -> (Range<usize>, Range<usize>) {
         let boundary = readers.end.clamp(self.threads.start, self.threads.end);
         (self.threads.start..boundary, boundary..self.threads.end)
     }
 }
 
 fn read(key: u64) -> Invocation {
-    Invocation::new("read", keyed(key.into(), Value::Nil))
+    Invocation::new("read", key_value_pair(key.into(), Value::Nil))
 }
 
 /// Returns a write with probability 1/3, and otherwise a compare-and-set.
 fn write_or_cas(key: u64, rng: &mut ChaCha8Rng) -> Invocation {
     let mut value = || Value::from(rng.random_range(0..5));
-    let (a, b) = (value(), value());
+    let (first, second) = (value(), value());
     match rng.random_range(0..3) {
-        0 => Invocation::new("write", keyed(key.into(), a)),
-        _ => Invocation::new("cas", keyed(key.into(), Value::Vector([a, b].into()))),
+        0 => Invocation::new("write", key_value_pair(key.into(), first)),
+        _ => Invocation::new(
+            "cas",
+            key_value_pair(key.into(), Value::Vector([first, second].into())),
+        ),
     }
 }
 
 /// Returns the `[key value]` pair that the history records.
-fn keyed(key: Value, value: Value) -> Value {
+fn key_value_pair(key: Value, value: Value) -> Value {
     Value::Vector([key, value].into())
 }
 
@@ -216,7 +226,7 @@ struct LinKvClient;
 
 impl Client for LinKvClient {
     fn invoke(&mut self, invocation: &Invocation) -> Step {
-        let (key, value) = parts(&invocation.value);
+        let (key, value) = split_key_value(&invocation.value);
         let key = key.to_json();
         Step::Call(match (&*invocation.f, value.as_seq()) {
             ("cas", Some([from, to])) => {
@@ -229,18 +239,18 @@ impl Client for LinKvClient {
 
     fn reply(&mut self, invocation: &Invocation, body: &Json) -> Result<Step, Malformed> {
         let mut fields = Fields::of(body, &format!("{}_ok", invocation.f))?;
-        let (key, value) = parts(&invocation.value);
+        let (key, value) = split_key_value(&invocation.value);
         let value = match &*invocation.f {
             "read" => fields.take_any("value")?,
             _ => value.clone(),
         };
         fields.end()?;
-        Ok(Step::Ok(keyed(key.clone(), value)))
+        Ok(Step::Ok(key_value_pair(key.clone(), value)))
     }
 }
 
 /// Splits the value of an operation into the register's key and value.
-fn parts(value: &Value) -> (&Value, &Value) {
+fn split_key_value(value: &Value) -> (&Value, &Value) {
     match value.as_seq() {
         Some([key, value]) => (key, value),
         _ => panic!("an operation of lin-kv has a key and a value, not {value}"),

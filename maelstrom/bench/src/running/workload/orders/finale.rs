@@ -2,73 +2,82 @@
 
 use std::collections::VecDeque;
 
-use super::generator::{OrderIds, at_node};
-use super::{READS, product, request};
+use super::generator::{OrderIds, with_target_node};
+use super::{READ_FUNCTIONS, map_invocation, product_name};
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation, Process};
 use crate::workload::Settings;
 
 /// The number of attempts after which a final read counts as unanswered.
-const ATTEMPTS_MAX: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 
 /// Asks every node for the stock and statistics of every product, and for the status of every order. A read that fails
 /// or times out is retried a few times.
 pub(super) struct FinalReads {
     nodes: Vec<String>,
-    products: u64,
-    orders: OrderIds,
-    /// The remaining reads of each node, with their attempt numbers. Filled when the phase starts.
+    product_count: u64,
+    order_ids: OrderIds,
+    /// The remaining reads of each node, each with its attempt number. This is `None` until the phase starts.
     remaining_reads: Option<Vec<VecDeque<(Invocation, u32)>>>,
-    /// The read in flight on each thread.
+    /// The read that is in flight on each thread, with its attempt number.
     in_flight: Vec<Option<(Invocation, u32)>>,
 }
 
 impl FinalReads {
-    pub fn new(settings: &Settings, orders: OrderIds) -> FinalReads {
+    pub fn new(settings: &Settings, order_ids: OrderIds) -> FinalReads {
         FinalReads {
             nodes: settings.nodes.clone(),
-            products: settings.options.get("products"),
-            orders,
+            product_count: settings.options.get("products"),
+            order_ids,
             remaining_reads: None,
             in_flight: vec![None; settings.concurrency],
         }
     }
 
-    fn reads(&self) -> VecDeque<(Invocation, u32)> {
+    fn initial_reads(&self) -> VecDeque<(Invocation, u32)> {
         let final_read = |f: &'static str, key: &'static str, name: String| {
-            (request(f, [(key, name.into())]).with("final?", true), 1)
+            (
+                map_invocation(f, [(key, name.into())]).with("final?", true),
+                1,
+            )
         };
-        let orders = self.orders.borrow();
-        let statuses = orders
+        let order_ids = self.order_ids.borrow();
+        let statuses = order_ids
             .iter()
             .map(|order| final_read("status", "order", order.clone()));
-        let stocks =
-            (0..self.products).map(|number| final_read("stock", "product", product(number)));
-        let statistics =
-            (0..self.products).map(|number| final_read("statistics", "product", product(number)));
+        let stocks = (0..self.product_count)
+            .map(|number| final_read("stock", "product", product_name(number)));
+        let statistics = (0..self.product_count)
+            .map(|number| final_read("statistics", "product", product_name(number)));
         statuses.chain(stocks).chain(statistics).collect()
     }
 }
 
 impl Generator for FinalReads {
-    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
+    fn next(&mut self, context: &mut Turn<'_>) -> Next {
         if self.remaining_reads.is_none() {
-            let reads = self.reads();
+            let reads = self.initial_reads();
             self.remaining_reads = Some(vec![reads; self.nodes.len()]);
         }
         let remaining_reads = self.remaining_reads.as_mut().expect("it was just filled");
-        let count = remaining_reads.len();
-        let free = (0..turn.threads.len()).filter(|&thread| turn.threads.is_free(thread));
-        for thread in free {
-            if let Some(read) = remaining_reads[thread % count].pop_front() {
+        let node_count = remaining_reads.len();
+        let free_threads =
+            (0..context.threads.len()).filter(|&thread| context.threads.is_free(thread));
+        for thread in free_threads {
+            if let Some(read) = remaining_reads[thread % node_count].pop_front() {
                 let invocation = read.0.clone();
                 self.in_flight[thread] = Some(read);
-                return Next::invoke(thread, turn.now, at_node(invocation, thread, &self.nodes));
+                return Next::invoke(
+                    thread,
+                    context.now,
+                    with_target_node(invocation, thread, &self.nodes),
+                );
             }
         }
-        match turn.threads.all_free() {
-            true => Next::Done,
-            false => Next::Wait(None),
+        if context.threads.all_free() {
+            Next::Done
+        } else {
+            Next::Wait(None)
         }
     }
 
@@ -77,7 +86,7 @@ impl Generator for FinalReads {
         else {
             return;
         };
-        if !READS.contains(&&*operation.f) {
+        if !READ_FUNCTIONS.contains(&&*operation.f) {
             return;
         }
         // A process number is its thread number plus a multiple of the thread count.
@@ -85,8 +94,8 @@ impl Generator for FinalReads {
         let Some((read, attempts)) = self.in_flight[thread].take() else {
             return;
         };
-        let unanswered = operation.kind != Kind::Ok && operation.exception.is_none();
-        if unanswered && attempts < ATTEMPTS_MAX {
+        let is_unanswered = operation.kind != Kind::Ok && operation.exception.is_none();
+        if is_unanswered && attempts < MAX_ATTEMPTS {
             let remaining_reads = self.remaining_reads.as_mut().expect("the phase has begun");
             let node = thread % remaining_reads.len();
             remaining_reads[node].push_back((read, attempts + 1));

@@ -1,4 +1,4 @@
-//! The main phase: orders, payments, restocks and reads, with occasional retries.
+//! Generates the main phase: orders, payments, restocks and reads, with occasional retries.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
@@ -8,7 +8,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_distr::{Distribution, Zipf};
 
-use super::{product, request};
+use super::{map_invocation, product_name};
 use crate::edn::Value;
 use crate::generator::{Generator, Invocation, Next, Turn};
 use crate::history::{Kind, Operation};
@@ -21,20 +21,20 @@ const OPERATIONS_PER_RETRY: u32 = 10;
 const UNKNOWN_RETRY_FRACTION: f64 = 0.75;
 /// On average, one in this many payments is sent before its order.
 const PAYMENTS_PER_EARLY_PAYMENT: u32 = 3;
-/// The exponent of Zipf's law for the popularity of products.
+/// The exponent of the Zipf distribution of product popularity.
 const ZIPF_EXPONENT: f64 = 1.0;
 /// The maximum quantity of an order line.
-const QUANTITY_MAX: u64 = 5;
-/// The number of recent orders that are remembered for payment.
-const UNPAID_MAX: usize = 1000;
-/// The number of recent operations that are remembered for retries.
-const RETRYABLE_MAX: usize = 200;
+const MAX_QUANTITY: u64 = 5;
+/// The number of recent orders that later payments and status reads can refer to.
+const MAX_RECENT_ORDERS: usize = 1000;
+/// The number of recent operations that are kept as candidates for a retry.
+const MAX_RETRY_CANDIDATES: usize = 200;
 
-/// The ids of all orders that were sent, for the final phase.
+/// The IDs of all orders so far. The final phase reads the status of each order.
 pub(super) type OrderIds = Rc<RefCell<Vec<String>>>;
 
 /// Generates the operations of the main phase, each on the next free thread.
-pub(super) struct Traffic {
+pub(super) struct TrafficGenerator {
     nodes: Vec<String>,
     popularity: Zipf<f64>,
     max_lines: usize,
@@ -42,47 +42,47 @@ pub(super) struct Traffic {
     next_order: u64,
     next_payment: u64,
     /// The products that have been restocked at least once.
-    stocked: BTreeSet<String>,
-    /// Queued operations: the initial restocks of an order's products, and then the order.
-    queued: VecDeque<Invocation>,
-    /// Orders that were sent, and perhaps not yet paid.
-    unpaid: VecDeque<String>,
-    /// Orders whose payment was sent first.
-    paid_early: VecDeque<String>,
-    /// Recent operations with a known outcome, which may be retried. `unanswered` holds the operations with an unknown
-    /// outcome.
-    answered: VecDeque<Invocation>,
-    unanswered: VecDeque<Invocation>,
-    orders: OrderIds,
+    stocked_products: BTreeSet<String>,
+    /// Operations that must be sent next: the initial restocks of an order's products, followed by the order itself.
+    queued_ops: VecDeque<Invocation>,
+    /// The IDs of recently sent orders, which may not have been paid yet.
+    recent_orders: VecDeque<String>,
+    /// The IDs of orders that have not been sent yet, although their payment has.
+    prepaid_orders: VecDeque<String>,
+    /// Recent operations with a known outcome, which may be retried.
+    answered_ops: VecDeque<Invocation>,
+    /// Recent operations with an unknown outcome, which may be retried.
+    unanswered_ops: VecDeque<Invocation>,
+    order_ids: OrderIds,
 }
 
-impl Traffic {
-    pub fn new(settings: &Settings, orders: OrderIds) -> Traffic {
+impl TrafficGenerator {
+    pub fn new(settings: &Settings, order_ids: OrderIds) -> TrafficGenerator {
         let products: u64 = settings.options.get("products");
-        Traffic {
+        TrafficGenerator {
             nodes: settings.nodes.clone(),
             popularity: Zipf::new(products as f64, ZIPF_EXPONENT).expect("there are products"),
             max_lines: settings.options.get("max-lines"),
             next_restock: 0,
             next_order: 0,
             next_payment: 0,
-            stocked: BTreeSet::new(),
-            queued: VecDeque::new(),
-            unpaid: VecDeque::new(),
-            paid_early: VecDeque::new(),
-            answered: VecDeque::new(),
-            unanswered: VecDeque::new(),
-            orders,
+            stocked_products: BTreeSet::new(),
+            queued_ops: VecDeque::new(),
+            recent_orders: VecDeque::new(),
+            prepaid_orders: VecDeque::new(),
+            answered_ops: VecDeque::new(),
+            unanswered_ops: VecDeque::new(),
+            order_ids,
         }
     }
 
-    fn product(&self, rng: &mut ChaCha8Rng) -> String {
-        product(self.popularity.sample(rng) as u64 - 1)
+    fn sample_product(&self, rng: &mut ChaCha8Rng) -> String {
+        product_name(self.popularity.sample(rng) as u64 - 1)
     }
 
-    fn sample(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        if let Some(queued) = self.queued.pop_front() {
-            return queued;
+    fn sample_operation(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
+        if let Some(invocation) = self.queued_ops.pop_front() {
+            return invocation;
         }
         if rng.random_ratio(1, OPERATIONS_PER_RETRY)
             && let Some(retry) = self.sample_retry(rng)
@@ -90,127 +90,135 @@ impl Traffic {
             return retry;
         }
         match rng.random_range(0..100) {
-            0..55 => self.order(rng),
-            55..75 => self.pay(rng),
+            0..55 => self.sample_order(rng),
+            55..75 => self.sample_payment(rng),
             75..80 => {
-                let product = self.product(rng);
-                self.restock(product, rng)
+                let product = self.sample_product(rng);
+                self.sample_restock(product, rng)
             }
-            _ => self.read(rng),
+            _ => self.sample_read(rng),
         }
     }
 
     fn sample_retry(&self, rng: &mut ChaCha8Rng) -> Option<Invocation> {
-        let unknown = rng.random_bool(UNKNOWN_RETRY_FRACTION) && !self.unanswered.is_empty();
-        let candidates = if unknown {
-            &self.unanswered
+        let prefers_unanswered =
+            rng.random_bool(UNKNOWN_RETRY_FRACTION) && !self.unanswered_ops.is_empty();
+        let candidates = if prefers_unanswered {
+            &self.unanswered_ops
         } else {
-            &self.answered
+            &self.answered_ops
         };
         let index = (!candidates.is_empty()).then(|| rng.random_range(0..candidates.len()))?;
         Some(candidates[index].clone())
     }
 
-    /// Queues an order and returns the next queued operation. Products that were never restocked get a restock first,
-    /// so that even a short run at a low rate has something to sell.
-    fn order(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let id = match self.paid_early.pop_front() {
+    /// Queues an order and returns the next queued operation. If a product in the order has never been restocked, a
+    /// restock is queued first, so that even a short run at a low rate has something to sell.
+    fn sample_order(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
+        let id = match self.prepaid_orders.pop_front() {
             Some(id) => id,
             None => {
-                let id = self.fresh_order();
-                remember(&mut self.unpaid, id.clone(), UNPAID_MAX);
+                let id = self.new_order_id();
+                push_bounded(&mut self.recent_orders, id.clone(), MAX_RECENT_ORDERS);
                 id
             }
         };
         let mut lines: Vec<(String, u64)> = Vec::new();
         for _ in 0..rng.random_range(1..=self.max_lines) {
-            let product = self.product(rng);
+            let product = self.sample_product(rng);
             if lines.iter().all(|(other, _)| *other != product) {
-                lines.push((product, rng.random_range(1..=QUANTITY_MAX)));
+                lines.push((product, rng.random_range(1..=MAX_QUANTITY)));
             }
         }
         for (product, _) in &lines {
-            if !self.stocked.contains(product) {
-                let restock = self.restock(product.clone(), rng);
-                self.queued.push_back(restock);
+            if !self.stocked_products.contains(product) {
+                let restock = self.sample_restock(product.clone(), rng);
+                self.queued_ops.push_back(restock);
             }
         }
         let lines = lines
             .into_iter()
             .map(|(product, quantity)| Value::Vector([product.into(), quantity.into()].into()));
         let fields = [("order", id.into()), ("lines", Value::vector(lines))];
-        self.queued.push_back(request("order", fields));
-        self.queued.pop_front().expect("the order was just added")
+        self.queued_ops.push_back(map_invocation("order", fields));
+        self.queued_ops
+            .pop_front()
+            .expect("the order was just added")
     }
 
-    fn fresh_order(&mut self) -> String {
+    fn new_order_id(&mut self) -> String {
         let id = next_id("o", &mut self.next_order);
-        self.orders.borrow_mut().push(id.clone());
+        self.order_ids.borrow_mut().push(id.clone());
         id
     }
 
-    /// Records an order from the adversary or the user, so that the final phase also reads it.
+    /// Records an order that the adversary or the user sent, so that the final phase also reads it.
     fn record_external_order(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;
         };
         // Search backward, because the generator's own orders were added recently.
-        let mut orders = self.orders.borrow_mut();
-        if !orders.iter().rev().any(|other| other == id) {
-            orders.push(id.to_owned());
+        let mut order_ids = self.order_ids.borrow_mut();
+        if !order_ids.iter().rev().any(|other| other == id) {
+            order_ids.push(id.to_owned());
         }
     }
 
     /// Returns a payment for an order that has been sent or will be sent later.
-    fn pay(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let early = rng.random_ratio(1, PAYMENTS_PER_EARLY_PAYMENT) || self.unpaid.is_empty();
-        let order = if early {
-            let id = self.fresh_order();
-            self.paid_early.push_back(id.clone());
+    fn sample_payment(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
+        let is_early =
+            rng.random_ratio(1, PAYMENTS_PER_EARLY_PAYMENT) || self.recent_orders.is_empty();
+        let order = if is_early {
+            let id = self.new_order_id();
+            self.prepaid_orders.push_back(id.clone());
             id
         } else {
             // Some orders are paid twice, which tests that only one payment takes effect.
-            let index = rng.random_range(0..self.unpaid.len());
-            self.unpaid[index].clone()
+            let index = rng.random_range(0..self.recent_orders.len());
+            self.recent_orders[index].clone()
         };
         let fields = [
             ("order", order.into()),
             ("payment", next_id("y", &mut self.next_payment).into()),
             ("amount", rng.random_range(1..=100u64).into()),
         ];
-        request("pay", fields)
+        map_invocation("pay", fields)
     }
 
-    /// Returns a restock. An order line has 3 units on average and there are eleven orders per restock, so 30 to 60
-    /// units satisfy most orders but not all.
-    fn restock(&mut self, product: String, rng: &mut ChaCha8Rng) -> Invocation {
-        self.stocked.insert(product.clone());
+    /// Returns a restock. An order line has 3 units on average and there are eleven orders per restock, so a restock of
+    /// 30 to 60 units is enough for most orders, but not for all.
+    fn sample_restock(&mut self, product: String, rng: &mut ChaCha8Rng) -> Invocation {
+        self.stocked_products.insert(product.clone());
         let fields = [
             ("restock", next_id("r", &mut self.next_restock).into()),
             ("product", product.into()),
             ("quantity", rng.random_range(30..=60u64).into()),
         ];
-        request("restock", fields)
+        map_invocation("restock", fields)
     }
 
-    fn read(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
-        let orders = self.orders.borrow();
-        let recent = &orders[orders.len().saturating_sub(UNPAID_MAX)..];
-        match (rng.random_range(0..4), recent.choose(rng)) {
-            (0 | 1, Some(order)) => request("status", [("order", order.as_str().into())]),
-            (3, _) => request("statistics", [("product", self.product(rng).into())]),
-            _ => request("stock", [("product", self.product(rng).into())]),
+    fn sample_read(&mut self, rng: &mut ChaCha8Rng) -> Invocation {
+        let order_ids = self.order_ids.borrow();
+        let recent_ids = &order_ids[order_ids.len().saturating_sub(MAX_RECENT_ORDERS)..];
+        match (rng.random_range(0..4), recent_ids.choose(rng)) {
+            (0 | 1, Some(order)) => map_invocation("status", [("order", order.as_str().into())]),
+            (3, _) => map_invocation("statistics", [("product", self.sample_product(rng).into())]),
+            _ => map_invocation("stock", [("product", self.sample_product(rng).into())]),
         }
     }
 }
 
-impl Generator for Traffic {
-    fn next(&mut self, turn: &mut Turn<'_>) -> Next {
-        let Some(thread) = turn.threads.next_free() else {
+impl Generator for TrafficGenerator {
+    fn next(&mut self, context: &mut Turn<'_>) -> Next {
+        let Some(thread) = context.threads.next_free() else {
             return Next::Wait(None);
         };
-        let invocation = self.sample(turn.rng);
-        Next::invoke(thread, turn.now, at_node(invocation, thread, &self.nodes))
+        let invocation = self.sample_operation(context.rng);
+        Next::invoke(
+            thread,
+            context.now,
+            with_target_node(invocation, thread, &self.nodes),
+        )
     }
 
     fn observe(&mut self, operation: &Operation) {
@@ -220,30 +228,34 @@ impl Generator for Traffic {
         if operation.kind == Kind::Invoke || !matches!(&*operation.f, "order" | "pay" | "restock") {
             return;
         }
-        let retry = Invocation::new(operation.f.clone(), request_of(operation));
+        let retry = Invocation::new(operation.f.clone(), request_fields(operation));
         match operation.kind {
-            Kind::Info => remember(&mut self.unanswered, retry, RETRYABLE_MAX),
-            _ => remember(&mut self.answered, retry, RETRYABLE_MAX),
+            Kind::Info => push_bounded(&mut self.unanswered_ops, retry, MAX_RETRY_CANDIDATES),
+            _ => push_bounded(&mut self.answered_ops, retry, MAX_RETRY_CANDIDATES),
         }
     }
 }
 
-/// Returns the next ID with the prefix `kind`.
-fn next_id(kind: &str, next: &mut u64) -> String {
-    *next += 1;
-    format!("{kind}{}", *next - 1)
+/// Returns a new ID that starts with `prefix`, and increments `counter`.
+fn next_id(prefix: &str, counter: &mut u64) -> String {
+    *counter += 1;
+    format!("{prefix}{}", *counter - 1)
 }
 
 /// Appends an item, and evicts the oldest item if the queue is full.
-fn remember<T>(queue: &mut VecDeque<T>, item: T, max: usize) {
-    if queue.len() == max {
+fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) {
+    if queue.len() == capacity {
         queue.pop_front();
     }
     queue.push_back(item);
 }
 
 /// Adds the node of `thread` to the operation's value, so that the history shows where the request went.
-pub(super) fn at_node(mut invocation: Invocation, thread: usize, nodes: &[String]) -> Invocation {
+pub(super) fn with_target_node(
+    mut invocation: Invocation,
+    thread: usize,
+    nodes: &[String],
+) -> Invocation {
     if let Value::Map(entries) = &mut invocation.value {
         let node = nodes[thread % nodes.len()].as_str();
         entries.insert(Value::keyword("node"), node.into());
@@ -252,7 +264,7 @@ pub(super) fn at_node(mut invocation: Invocation, thread: usize, nodes: &[String
 }
 
 /// Returns an operation's value without its status and node.
-fn request_of(operation: &Operation) -> Value {
+fn request_fields(operation: &Operation) -> Value {
     let mut value = operation.value.clone();
     if let Value::Map(entries) = &mut value {
         entries.remove(&Value::keyword("status"));

@@ -1,8 +1,8 @@
 //! The orders workload: a shop that must never oversell its stock.
 //!
-//! An order takes stock for all of its lines or for none. A payment can arrive before its order, twice, or for a
-//! rejected order. Every node serves every kind of request. Each request that changes state carries an ID, and must be
-//! idempotent.
+//! An order consists of lines, each with a product and a quantity. It is atomic: it takes stock for all of its lines or
+//! for none. A payment may arrive before its order, may arrive twice, or may refer to a rejected order. Every node
+//! serves every kind of request. Each request that changes state carries an ID, and must be idempotent.
 
 mod check;
 mod finale;
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::calls::{Answer, ByFields};
+use super::calls::{MapClient, ResultFields};
 use super::{
     Client, Fields, FinalPhase, Malformed, OptionSpec, Phases, RequestSpec, Rules, Scale, Settings,
     Workload,
@@ -24,15 +24,15 @@ use crate::generator::{Access, Invocation, Stagger};
 use crate::history::History;
 use crate::limits::{PRODUCTS, STEPS};
 use finale::FinalReads;
-use generator::{OrderIds, Traffic};
+use generator::{OrderIds, TrafficGenerator};
 
 pub use check::OrdersAnalysis;
 
 /// The time limit of the final phase, within which every node must answer all of its final reads.
 const FINAL_PHASE_LIMIT: Duration = Duration::from_secs(60);
 
-/// The functions that only read.
-const READS: [&str; 3] = ["status", "stock", "statistics"];
+/// The names of the read-only operations.
+const READ_FUNCTIONS: [&str; 3] = ["status", "stock", "statistics"];
 
 /// The orders workload.
 #[derive(Clone, Copy, Debug)]
@@ -72,7 +72,7 @@ impl Workload for Orders {
     }
 
     fn validate(&self, settings: &Settings) -> Result<(), String> {
-        settings.require_all_nodes("orders asks every node at the end", 1)
+        settings.require_thread_per_node("orders asks every node at the end", 1)
     }
 
     fn operation(&self, node: &str, request: &Json) -> Option<Invocation> {
@@ -96,7 +96,7 @@ impl Workload for Orders {
     fn phases(&self, settings: &Settings) -> Phases {
         // The final phase reads the orders that the main phase created.
         let order_ids = OrderIds::default();
-        let traffic = Traffic::new(settings, order_ids.clone());
+        let traffic = TrafficGenerator::new(settings, order_ids.clone());
         Phases::main(Stagger::new(settings.rate, traffic)).then(FinalPhase {
             generator: Box::new(FinalReads::new(settings, order_ids)),
             limit: Some(FINAL_PHASE_LIMIT),
@@ -104,12 +104,12 @@ impl Workload for Orders {
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
-        Box::new(ByFields(answer))
+        Box::new(MapClient(parse_reply))
     }
 
     fn rules(&self, _: &Settings) -> Rules {
         Rules {
-            idempotent: READS.map(Into::into).to_vec(),
+            idempotent: READ_FUNCTIONS.map(Into::into).to_vec(),
             ..Rules::default()
         }
     }
@@ -120,17 +120,20 @@ impl Workload for Orders {
 }
 
 /// Returns an invocation whose value is a map of `fields`.
-fn request<'a>(f: &'static str, fields: impl IntoIterator<Item = (&'a str, Value)>) -> Invocation {
+fn map_invocation<'a>(
+    f: &'static str,
+    fields: impl IntoIterator<Item = (&'a str, Value)>,
+) -> Invocation {
     Invocation::new(f, Value::map(fields))
 }
 
-/// Returns the name of a product.
-fn product(number: u64) -> String {
+/// Returns the name of the product with this number.
+fn product_name(number: u64) -> String {
     format!("p{number}")
 }
 
-/// Reads the result fields of a reply to a request of type `f`.
-fn answer(f: &str, fields: &mut Fields<'_>) -> Answer {
+/// Parses the result fields of a reply to a request of type `f`.
+fn parse_reply(f: &str, fields: &mut Fields<'_>) -> ResultFields {
     Ok(match f {
         "order" => {
             let status = fields.take_one_of("status", &["accepted", "rejected"])?;
@@ -140,7 +143,7 @@ fn answer(f: &str, fields: &mut Fields<'_>) -> Answer {
             let status = fields.take_one_of("status", &["paid", "held", "refunded"])?;
             vec![("status", status)]
         }
-        "status" => status(fields)?,
+        "status" => parse_status_reply(fields)?,
         "stock" => vec![("stock", fields.take_integer("stock")?)],
         "statistics" => vec![
             ("orders", fields.take_integer("orders")?),
@@ -150,8 +153,8 @@ fn answer(f: &str, fields: &mut Fields<'_>) -> Answer {
     })
 }
 
-/// Reads a reply to `status`, which must name a payment if and only if the order is paid.
-fn status(fields: &mut Fields<'_>) -> Answer {
+/// Parses the reply to a `status` request. The reply must include a payment if and only if the order is paid.
+fn parse_status_reply(fields: &mut Fields<'_>) -> ResultFields {
     let status = fields.take_one_of("status", &["unknown", "accepted", "rejected", "paid"])?;
     let payment = fields.take("payment")?;
     let is_paid = status.as_str() == Some("paid");

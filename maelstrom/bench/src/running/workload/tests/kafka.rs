@@ -6,23 +6,23 @@ use super::*;
 
 /// A correct node with one log per key and offsets that start at 0.
 #[derive(Default)]
-struct Logs {
+struct StubNode {
     logs: BTreeMap<String, Vec<Json>>,
     committed: BTreeMap<String, Json>,
-    /// Requests seen, by type.
-    calls: BTreeMap<String, usize>,
+    /// The number of requests received, by type.
+    request_counts: BTreeMap<String, usize>,
     /// Whether polls omit the last message of each key.
     withholds_last: bool,
 }
 
-impl Logs {
-    fn answer(&mut self, request: &Json) -> Json {
+impl StubNode {
+    fn handle(&mut self, request: &Json) -> Json {
         let kind = request["type"].as_str().expect("a type");
-        *self.calls.entry(kind.to_owned()).or_default() += 1;
+        *self.request_counts.entry(kind.to_owned()).or_default() += 1;
         let mut reply = json!({ "type": format!("{kind}_ok"), "in_reply_to": 1 });
         match kind {
             "send" => {
-                let log = self.logs.entry(text(&request["key"])).or_default();
+                let log = self.logs.entry(string_value(&request["key"])).or_default();
                 log.push(request["msg"].clone());
                 reply["offset"] = json!(log.len() - 1);
             }
@@ -40,10 +40,14 @@ impl Logs {
                 }
             }
             _ => {
-                let keys = request["keys"].as_array().expect("keys").iter().map(text);
-                let found =
+                let keys = request["keys"]
+                    .as_array()
+                    .expect("keys")
+                    .iter()
+                    .map(string_value);
+                let offsets =
                     keys.filter_map(|key| Some((key.clone(), self.committed.get(&key)?.clone())));
-                reply["offsets"] = Json::Object(found.collect());
+                reply["offsets"] = Json::Object(offsets.collect());
             }
         }
         reply
@@ -58,17 +62,17 @@ impl Logs {
     }
 }
 
-fn text(value: &Json) -> String {
+fn string_value(value: &Json) -> String {
     value.as_str().expect("a string").to_owned()
 }
 
-fn keys(assign: &Operation) -> Vec<String> {
+fn assigned_keys(assign: &Operation) -> Vec<String> {
     let keys = assign.value.as_seq().expect("a list").iter();
     keys.map(|key| key.as_str().expect("keys are strings").to_owned())
         .collect()
 }
 
-fn extra<'a>(op: &'a Operation, name: &str) -> Option<&'a Value> {
+fn extra_field<'a>(op: &'a Operation, name: &str) -> Option<&'a Value> {
     op.extra
         .iter()
         .find(|(key, _)| key == name)
@@ -76,54 +80,55 @@ fn extra<'a>(op: &'a Operation, name: &str) -> Option<&'a Value> {
 }
 
 /// Splits the invocations into the main phase, which lasts `seconds`, and the final phase.
-fn split(history: &History, seconds: u64) -> (Vec<&Operation>, Vec<&Operation>) {
+fn split_phases(history: &History, seconds: u64) -> (Vec<&Operation>, Vec<&Operation>) {
     let end = Duration::from_secs(seconds + 5);
     invocations(history).partition(|op| op.time < end)
 }
 
-fn run_with_correct_node(settings: Settings, seconds: u64) -> (History, Logs) {
-    let mut logs = Logs::default();
+fn run_with_correct_node(settings: Settings, seconds: u64) -> (History, StubNode) {
+    let mut stub = StubNode::default();
     let history = run(&Kafka, settings, seconds, |_, request| {
-        Some(logs.answer(request))
+        Some(stub.handle(request))
     });
-    (history, logs)
+    (history, stub)
 }
 
-fn count(ops: &[&Operation], f: &str) -> usize {
+fn count_ops(ops: &[&Operation], f: &str) -> usize {
     ops.iter().filter(|op| op.f == f).count()
 }
 
 #[test]
-fn one_in_64_operations_is_an_assign_and_the_rest_are_sends_and_polls() {
+fn operation_mix_has_expected_ratios() {
     let (history, _) = run_with_correct_node(settings(1, 8, 1000.0), 40);
-    let (main, _) = split(&history, 40);
+    let (main, _) = split_phases(&history, 40);
     let (sends, polls, assigns) = (
-        count(&main, "send"),
-        count(&main, "poll"),
-        count(&main, "assign"),
+        count_ops(&main, "send"),
+        count_ops(&main, "poll"),
+        count_ops(&main, "assign"),
     );
-    assert_fraction(assigns, main.len() - count(&main, "crash"), 1.0 / 64.0);
-    // A write to an exhausted key is resampled. With 16 writes per key, 17 of 33 operations are reads.
+    assert_fraction(assigns, main.len() - count_ops(&main, "crash"), 1.0 / 64.0);
+    // A write to a key that has reached its limit of 16 writes is resampled, so on average 17 of every 33 operations
+    // are polls.
     assert_fraction(polls, sends + polls, 17.0 / 33.0);
 }
 
 #[test]
-fn one_in_three_assigns_includes_the_unpolled_keys() {
+fn one_third_of_assign_ops_include_unpolled_keys() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 100);
-    let (main, _) = split(&history, 100);
+    let (main, _) = split_phases(&history, 100);
     let assigns: Vec<_> = main.iter().filter(|op| op.f == "assign").collect();
-    let mut catching_up = 0;
+    let mut catch_up_count = 0;
     for assign in &assigns {
-        let Some(unseen) = extra(assign, "unseen") else {
-            assert_eq!(keys(assign).len(), 1);
+        let Some(unseen) = extra_field(assign, "unseen") else {
+            assert_eq!(assigned_keys(assign).len(), 1);
             continue;
         };
-        catching_up += 1;
-        let assigned: BTreeSet<_> = keys(assign).into_iter().collect();
-        assert_eq!(assigned.len(), keys(assign).len(), "no key twice");
+        catch_up_count += 1;
+        let key_set: BTreeSet<_> = assigned_keys(assign).into_iter().collect();
+        assert_eq!(key_set.len(), assigned_keys(assign).len(), "no key twice");
         let unseen = unseen.as_map().expect("a map");
-        assert!(unseen.keys().all(|key| assigned.contains(&key.to_string())));
-        assert!(assigned.len() - unseen.len() <= 1);
+        assert!(unseen.keys().all(|key| key_set.contains(&key.to_string())));
+        assert!(key_set.len() - unseen.len() <= 1);
         for offsets in unseen.values() {
             let offset = |name| {
                 offsets
@@ -134,23 +139,23 @@ fn one_in_three_assigns_includes_the_unpolled_keys() {
             assert!(offset("polled") < offset("sent"), "{offsets}");
         }
     }
-    assert_fraction(catching_up, assigns.len(), 1.0 / 3.0);
+    assert_fraction(catch_up_count, assigns.len(), 1.0 / 3.0);
 }
 
 #[test]
-fn operation_postponed_by_an_assign_is_not_lost() {
+fn postponed_operations_are_not_lost() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 60);
-    let (main, _) = split(&history, 60);
-    let mut last = BTreeMap::<String, i64>::new();
+    let (main, _) = split_phases(&history, 60);
+    let mut last_messages = BTreeMap::<String, i64>::new();
     for op in main.iter().filter(|op| op.f == "send") {
-        let step = op
+        let micro_op = op
             .value
             .as_seq()
-            .and_then(|steps| steps[0].as_seq())
-            .expect("a step");
-        let key = step[1].as_str().expect("a key").to_owned();
-        let message = step[2].as_int().expect("an integer");
-        let previous = last.insert(key, message).unwrap_or(0);
+            .and_then(|micro_ops| micro_ops[0].as_seq())
+            .expect("a micro-operation");
+        let key = micro_op[1].as_str().expect("a key").to_owned();
+        let message = micro_op[2].as_int().expect("an integer");
+        let previous = last_messages.insert(key, message).unwrap_or(0);
         assert_eq!(message, previous + 1, "messages are 1, 2, 3, … per key");
     }
 }
@@ -158,9 +163,9 @@ fn operation_postponed_by_an_assign_is_not_lost() {
 #[test]
 fn each_client_crashes_every_30_seconds_on_average() {
     let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 300);
-    let (main, _) = split(&history, 300);
+    let (main, _) = split_phases(&history, 300);
     let crashes: Vec<_> = main.iter().filter(|op| op.f == "crash").collect();
-    // Gaps are uniform in [0, 3 s).
+    // The gaps between crashes are uniformly distributed in [0, 3 s).
     assert!(
         (170..230).contains(&crashes.len()),
         "{} crashes",
@@ -170,7 +175,7 @@ fn each_client_crashes_every_30_seconds_on_average() {
     assert!(
         crashes
             .windows(2)
-            .all(|two| two[1].time - two[0].time < Duration::from_millis(3200))
+            .all(|pair| pair[1].time - pair[0].time < Duration::from_millis(3200))
     );
     assert!(crashes.iter().all(|op| op.value.is_nil()));
 }
@@ -178,7 +183,7 @@ fn each_client_crashes_every_30_seconds_on_average() {
 #[test]
 fn total_rate_matches_the_setting() {
     let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 100);
-    let (main, _) = split(&history, 100);
+    let (main, _) = split_phases(&history, 100);
     assert!(
         (9_500..10_500).contains(&main.len()),
         "{} operations",
@@ -187,9 +192,9 @@ fn total_rate_matches_the_setting() {
 }
 
 #[test]
-fn in_the_final_phase_every_thread_crashes_and_reads_all_keys_from_the_beginning() {
-    let (history, logs) = run_with_correct_node(settings(1, 4, 200.0), 10);
-    let (_, final_phase) = split(&history, 10);
+fn every_thread_rereads_all_logs_in_final_phase() {
+    let (history, stub) = run_with_correct_node(settings(1, 4, 200.0), 10);
+    let (_, final_phase) = split_phases(&history, 10);
     for thread in 0..4 {
         let thread_ops = final_phase.iter().filter(|op| thread_of(op, 4) == thread);
         let thread_ops: Vec<_> = thread_ops.collect();
@@ -200,50 +205,53 @@ fn in_the_final_phase_every_thread_crashes_and_reads_all_keys_from_the_beginning
                 .collect::<Vec<_>>(),
             ["crash", "assign", "poll"]
         );
-        let mut expected: Vec<u64> = logs
+        let mut expected: Vec<u64> = stub
             .logs
             .keys()
             .map(|key| key.parse().expect("a number"))
             .collect();
         expected.sort_unstable();
-        let assigned: Vec<u64> = keys(thread_ops[1])
+        let assigned: Vec<u64> = assigned_keys(thread_ops[1])
             .iter()
             .map(|key| key.parse().expect("a number"))
             .collect();
         assert_eq!(assigned, expected);
         assert_eq!(
-            extra(thread_ops[1], "seek-to-beginning?"),
+            extra_field(thread_ops[1], "seek-to-beginning?"),
             Some(&Value::Bool(true))
         );
-        assert_eq!(extra(thread_ops[2], "poll-ms"), Some(&1000.into()));
+        assert_eq!(extra_field(thread_ops[2], "poll-ms"), Some(&1000.into()));
         let polled = history.completion(thread_ops[2]).expect("polls end");
         let polled = polled
             .value
             .as_seq()
-            .and_then(|steps| steps[0].as_seq())
-            .expect("a step");
+            .and_then(|micro_ops| micro_ops[0].as_seq())
+            .expect("a micro-operation");
         let messages = polled[1].as_map().expect("a map").values();
         let messages: usize = messages
             .map(|log| log.as_seq().expect("a list").len())
             .sum();
-        assert_eq!(messages, logs.logs.values().map(Vec::len).sum::<usize>());
+        assert_eq!(messages, stub.logs.values().map(Vec::len).sum::<usize>());
     }
 }
 
 #[test]
-fn client_that_cannot_catch_up_polls_every_200_ms_until_the_time_limit() {
-    let mut logs = Logs {
+fn lagging_client_polls_until_the_time_limit() {
+    let mut stub = StubNode {
         withholds_last: true,
-        ..Logs::default()
+        ..StubNode::default()
     };
-    let answer = |_: usize, request: &Json| Some(logs.answer(request));
-    let history = run(&Kafka, settings(1, 4, 200.0), 10, answer);
-    let (_, final_phase) = split(&history, 10);
+    let node = |_: usize, request: &Json| Some(stub.handle(request));
+    let history = run(&Kafka, settings(1, 4, 200.0), 10, node);
+    let (_, final_phase) = split_phases(&history, 10);
     assert_eq!(
-        (count(&final_phase, "crash"), count(&final_phase, "assign")),
+        (
+            count_ops(&final_phase, "crash"),
+            count_ops(&final_phase, "assign")
+        ),
         (4, 4)
     );
-    let polls = count(&final_phase, "poll");
+    let polls = count_ops(&final_phase, "poll");
     assert!(
         (150..250).contains(&polls),
         "{polls} polls of 4 threads in 10 s"
@@ -256,18 +264,25 @@ fn client_that_cannot_catch_up_polls_every_200_ms_until_the_time_limit() {
 }
 
 #[test]
-fn there_is_no_final_phase_where_no_offsets_are_known() {
-    let refuse = |_: usize, _: &Json| Some(json!({ "type": "error", "code": 11, "text": "no" }));
-    let history = run(&Kafka, settings(1, 4, 200.0), 5, refuse);
-    assert!(split(&history, 5).1.is_empty());
+fn final_phase_is_empty_if_no_offsets_are_known() {
+    let failing_node =
+        |_: usize, _: &Json| Some(json!({ "type": "error", "code": 11, "text": "no" }));
+    let history = run(&Kafka, settings(1, 4, 200.0), 5, failing_node);
+    assert!(split_phases(&history, 5).1.is_empty());
 }
 
 #[test]
-fn only_a_poll_with_data_is_followed_by_a_commit() {
-    let (history, logs) = run_with_correct_node(settings(1, 2, 100.0), 20);
-    let with_data = history.iter().filter(|op| {
+fn only_nonempty_polls_trigger_a_commit() {
+    let (history, stub) = run_with_correct_node(settings(1, 2, 100.0), 20);
+    let nonempty_polls = history.iter().filter(|op| {
         op.f == "poll" && op.kind == Kind::Ok && op.value.to_string() != "[[:poll {}]]"
     });
-    assert_eq!(logs.calls["commit_offsets"], with_data.count());
-    assert_eq!(logs.calls["poll"], functions(&history)["poll"]);
+    assert_eq!(
+        stub.request_counts["commit_offsets"],
+        nonempty_polls.count()
+    );
+    assert_eq!(
+        stub.request_counts["poll"],
+        count_by_function(&history)["poll"]
+    );
 }

@@ -10,6 +10,7 @@ impl TestClient {
         TestClient(Kafka.client(&settings(1, 1, 1.0)))
     }
 
+    /// Starts a poll, and returns the offsets in its request.
     fn poll(&mut self) -> Json {
         match self.0.invoke(&poll()) {
             Step::Call(request) => request["offsets"].clone(),
@@ -43,12 +44,12 @@ fn poll() -> Invocation {
 }
 
 #[test]
-fn a_client_polls_nothing_before_its_first_assign() {
+fn new_client_has_no_assigned_keys() {
     assert_eq!(TestClient::new().poll(), json!({}));
 }
 
 #[test]
-fn a_poll_with_messages_commits_the_highest_offsets_and_one_without_does_not() {
+fn only_nonempty_poll_commits_highest_offsets() {
     let mut client = TestClient::new();
     client.assign(&["1", "2", "3"], json!({}));
     client.poll();
@@ -57,21 +58,21 @@ fn a_poll_with_messages_commits_the_highest_offsets_and_one_without_does_not() {
         commit,
         Some(json!({ "type": "commit_offsets", "offsets": { "1": 7, "3": 0 } }))
     );
-    let end = client
+    let final_step = client
         .0
         .reply(&poll(), &json!({ "type": "commit_offsets_ok" }));
     let expected = "[[:poll {\"1\" [[4 9] [7 8]], \"2\" [], \"3\" [[0 1]]}]]";
-    assert!(matches!(end, Ok(Step::Ok(value)) if value.to_string() == expected));
+    assert!(matches!(final_step, Ok(Step::Ok(value)) if value.to_string() == expected));
     assert_eq!(client.poll(), json!({ "1": 8, "2": 0, "3": 1 }));
     assert_eq!(client.reply_to_poll(json!({ "2": [] })), None);
-    // Positions never move back.
+    // Read positions never decrease.
     client.poll();
     client.reply_to_poll(json!({ "1": [[2, 7]] }));
     assert_eq!(client.poll()["1"], 8);
 }
 
 #[test]
-fn positions_stay_advanced_when_the_commit_fails() {
+fn failed_commit_does_not_roll_back_positions() {
     let mut client = TestClient::new();
     client.assign(&["1"], json!({}));
     client.poll();
@@ -82,7 +83,7 @@ fn positions_stay_advanced_when_the_commit_fails() {
 }
 
 #[test]
-fn an_assign_keeps_known_positions_drops_other_keys_and_begins_new_ones_at_zero() {
+fn assign_keeps_existing_positions_and_starts_new_keys_at_zero() {
     let mut client = TestClient::new();
     client.assign(&["1", "2"], json!({ "1": 40 }));
     client.poll();
@@ -92,7 +93,7 @@ fn an_assign_keeps_known_positions_drops_other_keys_and_begins_new_ones_at_zero(
 }
 
 #[test]
-fn seeking_to_the_beginning_needs_no_call() {
+fn seek_to_beginning_sends_no_request() {
     let mut client = TestClient::new();
     client.assign(&["1"], json!({}));
     client.poll();

@@ -11,7 +11,7 @@ fn key(op: &Operation) -> i64 {
 }
 
 #[test]
-fn concurrency_must_be_a_multiple_of_twice_the_number_of_nodes() {
+fn concurrency_must_be_a_multiple_of_group_size() {
     for (nodes, concurrency, is_valid) in [
         (3, 6, true),
         (3, 12, true),
@@ -31,7 +31,7 @@ fn concurrency_must_be_a_multiple_of_twice_the_number_of_nodes() {
 }
 
 #[test]
-fn the_first_group_reads_half_of_the_time_and_the_others_only_write() {
+fn only_the_first_thread_group_performs_reads() {
     let history = run(&LinKv, settings(2, 12, 500.0), 20, reply_ok);
     let mut counts = BTreeMap::<(usize, &str), usize>::new();
     for op in invocations(&history) {
@@ -48,15 +48,19 @@ fn the_first_group_reads_half_of_the_time_and_the_others_only_write() {
         let count_of = |f| counts.get(&(group, f)).copied().unwrap_or(0);
         let group_total = count_of("read") + count_of("write") + count_of("cas");
         assert_fraction(group_total, total, 1.0 / 3.0);
-        let reads = if group == 0 { 0.5 } else { 0.0 };
-        assert_fraction(count_of("read"), group_total, reads);
-        assert_fraction(count_of("write"), group_total, (1.0 - reads) / 3.0);
-        assert_fraction(count_of("cas"), group_total, (1.0 - reads) * 2.0 / 3.0);
+        let read_fraction = if group == 0 { 0.5 } else { 0.0 };
+        assert_fraction(count_of("read"), group_total, read_fraction);
+        assert_fraction(count_of("write"), group_total, (1.0 - read_fraction) / 3.0);
+        assert_fraction(
+            count_of("cas"),
+            group_total,
+            (1.0 - read_fraction) * 2.0 / 3.0,
+        );
     }
 }
 
 #[test]
-fn values_are_0_to_4_and_paired_with_their_key() {
+fn generated_values_cover_0_through_4() {
     let history = run(&LinKv, settings(1, 2, 500.0), 20, reply_ok);
     let values: BTreeSet<_> = invocations(&history)
         .map(|op| op.value.to_string())
@@ -70,7 +74,7 @@ fn values_are_0_to_4_and_paired_with_their_key() {
 }
 
 #[test]
-fn without_timeouts_each_group_keeps_its_key() {
+fn groups_keep_their_keys_if_nothing_times_out() {
     let history = run(&LinKv, settings(1, 6, 500.0), 20, reply_ok);
     let keys: BTreeSet<_> = invocations(&history)
         .map(|op| (thread_of(op, 6) / 2, key(op)))
@@ -80,11 +84,11 @@ fn without_timeouts_each_group_keeps_its_key() {
 }
 
 #[test]
-fn key_is_replaced_before_a_21st_process_uses_it() {
-    let mut calls = 0;
+fn at_most_20_processes_use_each_key() {
+    let mut call_count = 0;
     let drop_every_tenth = move |thread, request: &Json| {
-        calls += 1;
-        (calls % 10 != 0)
+        call_count += 1;
+        (call_count % 10 != 0)
             .then(|| reply_ok(thread, request))
             .flatten()
     };
@@ -106,10 +110,10 @@ fn key_is_replaced_before_a_21st_process_uses_it() {
             processes.len()
         );
     }
-    let busiest = processes.values().map(BTreeSet::len).max();
+    let max_processes = processes.values().map(BTreeSet::len).max();
     assert!(
-        busiest >= Some(15),
-        "keys are given up at {busiest:?} processes"
+        max_processes >= Some(15),
+        "keys are retired at {max_processes:?} processes"
     );
 }
 
@@ -121,10 +125,10 @@ fn group_larger_than_the_process_limit_does_not_hang() {
 }
 
 #[test]
-fn clients_wait_ten_times_the_mean_latency_and_at_least_a_second() {
-    let timeout = |latency| {
+fn timeout_scales_with_latency_and_has_a_minimum() {
+    let timeout = |latency_ms| {
         let settings = Settings {
-            latency: Duration::from_millis(latency),
+            latency: Duration::from_millis(latency_ms),
             ..settings(1, 2, 1.0)
         };
         LinKv.rules(&settings).timeout.as_millis()
@@ -133,7 +137,7 @@ fn clients_wait_ten_times_the_mean_latency_and_at_least_a_second() {
 }
 
 #[test]
-fn requests_have_separate_key_and_value_fields_and_reads_record_their_key() {
+fn client_encodes_requests_and_records_key_value_pairs() {
     let mut client = LinKv.client(&settings(1, 2, 1.0));
     let mut exchange = |f, value: Value, reply: Json| {
         let invocation = Invocation::new(f, Value::Vector([7.into(), value].into()));

@@ -21,8 +21,8 @@ use crate::seed::{ChaCha8Rng, Seed};
 /// The latency of every call.
 const CALL_LATENCY: Duration = Duration::from_millis(1);
 
-/// A harness without a network. Calls go directly to `node`, which takes the calling thread and the request body, and
-/// returns `None` to simulate a timeout.
+/// A harness without a network. Calls go directly to the closure `node`, which receives the number of the calling
+/// thread and the request body. The closure returns the reply, or `None` to simulate a timeout.
 struct Harness<'a, N> {
     workload: &'a dyn Workload,
     settings: Settings,
@@ -30,7 +30,7 @@ struct Harness<'a, N> {
     rng: ChaCha8Rng,
     threads: Threads,
     clients: Vec<Option<Box<dyn Client>>>,
-    /// The pending completions, by time.
+    /// The pending completions, keyed by completion time and thread.
     pending: BTreeMap<(Duration, usize), Operation>,
     history: History,
     now: Duration,
@@ -68,53 +68,58 @@ fn run(
         now: Duration::ZERO,
         settings,
     };
-    harness.phase(main.as_mut(), Duration::from_secs(seconds));
+    harness.run_phase(main.as_mut(), Duration::from_secs(seconds));
     if let Some(mut phase) = last {
         harness.now += Duration::from_secs(10);
         let end = harness.now + phase.limit.unwrap_or(Duration::from_secs(3600));
-        harness.phase(phase.generator.as_mut(), end);
+        harness.run_phase(phase.generator.as_mut(), end);
     }
     harness.history
 }
 
 impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
-    fn phase(&mut self, generator: &mut dyn Generator, end: Duration) {
+    fn run_phase(&mut self, generator: &mut dyn Generator, end: Duration) {
         loop {
-            let mut turn = Turn {
+            let mut context = Turn {
                 now: self.now,
                 threads: &self.threads,
                 rng: &mut self.rng,
             };
-            let due = match generator.next(&mut turn) {
+            let wake_time = match generator.next(&mut context) {
                 _ if self.now >= end => break,
                 Next::Invoke {
                     thread, invocation, ..
                 } => {
-                    self.begin(thread, &invocation, generator);
+                    self.start_operation(thread, &invocation, generator);
                     continue;
                 }
-                Next::Wait(due) => due,
+                Next::Wait(wake_time) => wake_time,
                 Next::Done => break,
             };
             assert!(
-                due.is_none_or(|due| due > self.now),
-                "asked to wait for the past"
+                wake_time.is_none_or(|wake_time| wake_time > self.now),
+                "the generator asked to wait until a time that has already passed"
             );
-            let completion = self.pending.keys().next().map(|(at, _)| *at);
-            self.now = [due, completion, Some(end)]
+            let completion = self.pending.keys().next().map(|(time, _)| *time);
+            self.now = [wake_time, completion, Some(end)]
                 .into_iter()
                 .flatten()
                 .min()
                 .expect("an end");
-            self.complete_due(generator);
+            self.complete_due_operations(generator);
         }
-        while let Some((at, _)) = self.pending.keys().next() {
-            self.now = *at;
-            self.complete_due(generator);
+        while let Some((time, _)) = self.pending.keys().next() {
+            self.now = *time;
+            self.complete_due_operations(generator);
         }
     }
 
-    fn begin(&mut self, thread: usize, invocation: &Invocation, generator: &mut dyn Generator) {
+    fn start_operation(
+        &mut self,
+        thread: usize,
+        invocation: &Invocation,
+        generator: &mut dyn Generator,
+    ) {
         self.threads.dispatch(Some(thread));
         let process = Process::Client(self.threads.process(thread));
         let operation = Operation {
@@ -147,9 +152,10 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
         invocation: &Invocation,
     ) -> (Duration, Kind, Option<Value>) {
         let rules = self.workload.rules(&self.settings);
-        let indefinite_kind = match rules.idempotent.contains(&invocation.f) {
-            true => Kind::Fail,
-            false => Kind::Info,
+        let indefinite_kind = if rules.idempotent.contains(&invocation.f) {
+            Kind::Fail
+        } else {
+            Kind::Info
         };
         let new_client = || self.workload.client(&self.settings);
         let client = self.clients[thread].get_or_insert_with(new_client);
@@ -173,7 +179,7 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
         }
     }
 
-    fn complete_due(&mut self, generator: &mut dyn Generator) {
+    fn complete_due_operations(&mut self, generator: &mut dyn Generator) {
         while let Some(entry) = self.pending.first_entry().filter(|e| e.key().0 <= self.now) {
             let ((time, thread), operation) = entry.remove_entry();
             let crashed = operation.kind == Kind::Info;
@@ -187,11 +193,11 @@ impl<N: FnMut(usize, &Json) -> Option<Json>> Harness<'_, N> {
 }
 
 /// Returns the workload called `name`.
-fn named(name: &str) -> AnyWorkload {
+fn workload_by_name(name: &str) -> AnyWorkload {
     Workloads::default().find(name).expect("a workload")
 }
 
-/// A node that answers every request with a minimal reply of the right type.
+/// Acts as a node that answers every request with a minimal reply of the right type.
 fn reply_ok(_: usize, request: &Json) -> Option<Json> {
     let kind = request["type"].as_str().expect("a request has a type");
     let mut reply = json!({ "type": format!("{kind}_ok"), "in_reply_to": 1 });
@@ -216,16 +222,16 @@ fn thread_of(op: &Operation, concurrency: usize) -> usize {
 }
 
 /// Counts the invocations of each function.
-fn functions(history: &History) -> BTreeMap<String, usize> {
-    let mut functions = BTreeMap::new();
+fn count_by_function(history: &History) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
     for op in invocations(history) {
-        *functions.entry(op.f.to_string()).or_default() += 1;
+        *counts.entry(op.f.to_string()).or_default() += 1;
     }
-    functions
+    counts
 }
 
-/// Asserts that `count` successes in `total` trials with this `probability` are within four standard deviations of the
-/// mean.
+/// Asserts that `count` is within four standard deviations of the expected number of successes in `total` trials, where
+/// each trial succeeds with `probability`.
 #[track_caller]
 fn assert_fraction(count: usize, total: usize, probability: f64) {
     let (count, total) = (count as f64, total as f64);
@@ -237,24 +243,24 @@ fn assert_fraction(count: usize, total: usize, probability: f64) {
     );
 }
 
-/// The expected rules are the same as in Maelstrom.
+/// The expected values come from Maelstrom.
 #[test]
-fn errors_become_outcomes_by_each_workloads_own_rules() {
-    let second = |seconds| Duration::from_secs(seconds);
+fn error_rules_match_maelstrom() {
+    let secs = |seconds| Duration::from_secs(seconds);
     let expected: [(&str, bool, &[&str], bool, Duration); 10] = [
-        ("broadcast", true, &["read"], false, second(5)),
-        ("echo", true, &[], false, second(5)),
-        ("g-counter", false, &[], false, second(5)),
-        ("g-set", false, &[], false, second(5)),
-        ("kafka", true, &["assign"], false, second(5)),
-        ("lin-kv", true, &["read"], true, second(1)),
-        ("pn-counter", false, &[], false, second(5)),
-        ("txn-list-append", true, &[], true, second(5)),
-        ("txn-rw-register", true, &[], true, second(5)),
-        ("unique-ids", true, &[], true, second(5)),
+        ("broadcast", true, &["read"], false, secs(5)),
+        ("echo", true, &[], false, secs(5)),
+        ("g-counter", false, &[], false, secs(5)),
+        ("g-set", false, &[], false, secs(5)),
+        ("kafka", true, &["assign"], false, secs(5)),
+        ("lin-kv", true, &["read"], true, secs(1)),
+        ("pn-counter", false, &[], false, secs(5)),
+        ("txn-list-append", true, &[], true, secs(5)),
+        ("txn-rw-register", true, &[], true, secs(5)),
+        ("unique-ids", true, &[], true, secs(5)),
     ];
     for (name, handles_errors, idempotent, reusable, timeout) in expected {
-        let rules = named(name).rules(&settings(1, 1, 1.0));
+        let rules = workload_by_name(name).rules(&settings(1, 1, 1.0));
         assert_eq!(rules.handles_errors, handles_errors, "{name}");
         assert_eq!(rules.idempotent, idempotent, "{name}");
         assert_eq!(rules.reusable, reusable, "{name}");
@@ -263,24 +269,24 @@ fn errors_become_outcomes_by_each_workloads_own_rules() {
 }
 
 #[test]
-fn at_a_rate_of_zero_there_are_no_operations() {
+fn zero_rate_generates_no_operations() {
     for workload in built_in() {
         let settings = Settings {
             options: Options::defaults(&workload.options()),
             ..settings(1, 2, 0.0)
         };
         let mut generator = workload.phases(&settings).main;
-        let mut turn = Turn {
+        let mut context = Turn {
             now: Duration::ZERO,
             threads: &Threads::new(2),
             rng: &mut Seed(0).stream("generator"),
         };
-        assert!(matches!(generator.next(&mut turn), Next::Wait(None)));
+        assert!(matches!(generator.next(&mut context), Next::Wait(None)));
     }
 }
 
 #[test]
-fn two_runs_from_one_seed_are_the_same() {
+fn same_seed_gives_same_history() {
     for workload in built_in() {
         let history = || run(&*workload, settings(1, 2, 100.0), 5, reply_ok);
         assert_eq!(history(), history(), "{workload:?}");

@@ -1,4 +1,5 @@
-//! Tests that the protocol pages show the requests that clients send and replies that clients accept.
+//! Tests each workload's protocol page (its Markdown documentation) against its client. The page must list exactly the
+//! request types that the client sends, and the client must accept the example replies.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ fn examples(page: &str) -> Vec<(Json, Json)> {
     .collect()
 }
 
-fn fields(body: &Json) -> BTreeSet<&String> {
+fn field_names(body: &Json) -> BTreeSet<&String> {
     body.as_object()
         .expect("a body is an object")
         .keys()
@@ -25,59 +26,60 @@ fn fields(body: &Json) -> BTreeSet<&String> {
 }
 
 #[test]
-fn every_page_shows_the_requests_that_clients_send_and_replies_that_they_accept() {
+fn page_examples_match_client_behavior() {
     for workload in built_in() {
         let name = workload.name();
         let examples = examples(workload.protocol());
         assert!(!examples.is_empty(), "{name} shows no example");
-        let mut sent = BTreeSet::new();
+        let mut sent_types = BTreeSet::new();
         let settings = Settings {
             rate: 300.0,
             ..settings(4, 8, 300.0)
         };
-        let set_up = Settings {
+        let settings_with_options = Settings {
             options: Options::defaults(&workload.options()),
             ..settings.clone()
         };
-        if let Some(set_up) = workload.set_up(&set_up, "n0") {
+        if let Some(set_up) = workload.set_up(&settings_with_options, "n0") {
             let example = examples
                 .iter()
                 .find(|(request, _)| request["type"] == set_up.request["type"]);
             let (request, reply) = example.unwrap_or_else(|| panic!("{name} shows no set-up"));
-            assert_eq!(fields(request), fields(&set_up.request), "{name}");
+            assert_eq!(field_names(request), field_names(&set_up.request), "{name}");
             assert_eq!(reply["type"], *set_up.reply_type, "{name}");
-            sent.insert(set_up.request["type"].to_string());
+            sent_types.insert(set_up.request["type"].to_string());
         }
-        // Clients receive the page's replies. A reply that they reject completes the operation as `info`.
+        // The stub node responds with the page's example replies. If a client rejects a reply, the operation completes
+        // as `info`.
         let history = run(&*workload, settings, 20, |_, request| {
             let kind = &request["type"];
             let example = examples
                 .iter()
                 .find(|(example, _)| example["type"] == *kind);
             let (example, reply) = example.unwrap_or_else(|| panic!("{name} shows no {kind}"));
-            assert_eq!(fields(example), fields(request), "{name}");
-            sent.insert(kind.to_string());
+            assert_eq!(field_names(example), field_names(request), "{name}");
+            sent_types.insert(kind.to_string());
             let mut reply = reply.clone();
             reply["in_reply_to"] = 1.into();
             Some(reply)
         });
-        let refused = history
+        let rejected_op = history
             .clients()
             .find(|op| op.kind == Kind::Info && op.f != "crash");
-        assert!(refused.is_none(), "{name}: {refused:?}");
-        let documented: BTreeSet<String> = examples
+        assert!(rejected_op.is_none(), "{name}: {rejected_op:?}");
+        let documented_types: BTreeSet<String> = examples
             .iter()
             .map(|(request, _)| request["type"].to_string())
             .collect();
         assert_eq!(
-            documented, sent,
+            documented_types, sent_types,
             "{name}: the page's requests differ from those that clients send"
         );
     }
 }
 
 #[test]
-fn every_page_names_its_workload_and_lists_anomalies() {
+fn page_has_a_title_and_covers_anomalies() {
     for workload in built_in() {
         let (name, page) = (workload.name(), workload.protocol());
         assert!(page.starts_with(&format!("# {name}\n")), "{name}");
@@ -93,22 +95,22 @@ fn request_specs_match_the_page_and_describe_every_field() {
     for workload in built_in() {
         let name = workload.name();
         let requests = workload.requests();
-        let data: Vec<(Json, Json)> = requests
+        let spec_examples: Vec<(Json, Json)> = requests
             .iter()
             .map(|spec| (spec.request.clone(), spec.reply.clone()))
             .collect();
-        assert_eq!(data, examples(workload.protocol()), "{name}");
+        assert_eq!(spec_examples, examples(workload.protocol()), "{name}");
         let settings = Settings {
             options: Options::defaults(&workload.options()),
             ..settings(2, 2, 1.0)
         };
         let set_up = workload.set_up(&settings, "n0");
         for spec in requests {
-            let described = spec.fields.iter().map(|field| &field.name);
-            let described: BTreeSet<&String> = described.collect();
-            let mut fields = fields(&spec.request);
+            let described_fields = spec.fields.iter().map(|field| &field.name);
+            let described_fields: BTreeSet<&String> = described_fields.collect();
+            let mut fields = field_names(&spec.request);
             fields.retain(|field| *field != "type");
-            assert_eq!(described, fields, "{name}: {}", spec.request);
+            assert_eq!(described_fields, fields, "{name}: {}", spec.request);
             let is_set_up = set_up
                 .as_ref()
                 .is_some_and(|set_up| set_up.request["type"] == spec.request["type"]);
@@ -117,11 +119,12 @@ fn request_specs_match_the_page_and_describe_every_field() {
     }
 }
 
-/// A manual request is checked like a client's request, so the operation derived from it must send the same request.
+/// A manually sent request is checked like any other, so converting it to an operation and back must yield the same
+/// request.
 #[test]
-fn manual_request_becomes_the_operation_that_sends_it() {
-    // These requests have no operation. Polls and offset requests depend on the client's earlier reads, and `executed`
-    // depends on the jobs that ran.
+fn manual_request_round_trips_through_operation() {
+    // These requests cannot be converted to an operation. Polls and offset requests depend on the client's earlier
+    // reads, and `executed` depends on the jobs that ran.
     let excluded_types = [
         "poll",
         "commit_offsets",
@@ -130,8 +133,8 @@ fn manual_request_becomes_the_operation_that_sends_it() {
     ];
     for workload in built_in() {
         let settings = settings(2, 2, 1.0);
-        let by_clients = workload.requests().into_iter();
-        for spec in by_clients.filter(|spec| spec.from == Source::Client) {
+        let specs = workload.requests().into_iter();
+        for spec in specs.filter(|spec| spec.from == Source::Client) {
             let request = spec.request;
             let is_excluded = excluded_types.iter().any(|other| request["type"] == *other);
             let operation = workload.operation("n1", &request);
@@ -139,7 +142,7 @@ fn manual_request_becomes_the_operation_that_sends_it() {
             let Some(operation) = operation else { continue };
             assert!(workload.functions().contains(&&*operation.f), "{request}");
             match workload.client(&settings).invoke(&operation) {
-                Step::Call(sent) => assert_eq!(sent, request),
+                Step::Call(sent_request) => assert_eq!(sent_request, request),
                 other => panic!("{request} became {other:?}"),
             }
         }

@@ -5,7 +5,7 @@ use super::*;
 /// Passes `reply` to a workload's client. Returns the value that the history records, or `None` if the reply is
 /// malformed.
 fn parse_reply(workload: &str, invocation: &Invocation, reply: Json) -> Option<String> {
-    let workload = named(workload);
+    let workload = workload_by_name(workload);
     let mut client = workload.client(&settings(1, 2, 1.0));
     match client.invoke(invocation) {
         Step::Call(_) => {}
@@ -21,11 +21,12 @@ fn operation(f: &'static str, value: &str) -> Invocation {
     Invocation::new(f, crate::edn::parse(value).expect("valid EDN"))
 }
 
-/// Returns cases of a workload, an operation, a valid reply, and the recorded value.
+/// Returns the test cases. Each case consists of a workload name, an operation, a valid reply, and the value that the
+/// history should record.
 fn valid_replies() -> Vec<(&'static str, Invocation, Json, &'static str)> {
     let txn = json!([["r", 1, [5]], ["append", 1, 6]]);
     let recorded_txn = "[[:r 1 [5]] [:append 1 6]]";
-    let registers = json!([["r", 1, 5], ["w", 1, 6]]);
+    let register_txn = json!([["r", 1, 5], ["w", 1, 6]]);
     let offsets = json!({ "9": 3 });
     vec![
         (
@@ -103,7 +104,7 @@ fn valid_replies() -> Vec<(&'static str, Invocation, Json, &'static str)> {
         (
             "txn-rw-register",
             operation("txn", "[[:r 1 nil]]"),
-            json!({ "type": "txn_ok", "txn": registers }),
+            json!({ "type": "txn_ok", "txn": register_txn }),
             "[[:r 1 5] [:w 1 6]]",
         ),
         (
@@ -128,7 +129,7 @@ fn valid_replies() -> Vec<(&'static str, Invocation, Json, &'static str)> {
 }
 
 #[test]
-fn a_good_reply_is_recorded_whether_or_not_it_has_a_msg_id() {
+fn valid_reply_is_recorded_with_or_without_msg_id() {
     for (workload, operation, mut reply, expected) in valid_replies() {
         let recorded = parse_reply(workload, &operation, reply.clone());
         assert_eq!(recorded.as_deref(), Some(expected), "{workload}");
@@ -153,7 +154,7 @@ fn reply_with_an_extra_field_is_malformed() {
 }
 
 #[test]
-fn a_reply_without_one_of_its_fields_is_malformed() {
+fn reply_with_a_missing_field_is_malformed() {
     for (workload, operation, reply, _) in valid_replies() {
         for field in reply.as_object().expect("an object").keys() {
             let mut reply = reply.clone();
@@ -168,7 +169,7 @@ fn a_reply_without_one_of_its_fields_is_malformed() {
 }
 
 #[test]
-fn reply_with_the_wrong_type_or_a_non_integer_msg_id_is_malformed() {
+fn wrong_type_or_non_integer_msg_id_is_malformed() {
     for (workload, operation, reply, _) in valid_replies() {
         for (field, value) in [("type", json!("topology_ok")), ("msg_id", json!("7"))] {
             let mut reply = reply.clone();
@@ -183,7 +184,7 @@ fn reply_with_the_wrong_type_or_a_non_integer_msg_id_is_malformed() {
 }
 
 #[test]
-fn a_list_may_be_null_but_an_object_and_a_number_may_not() {
+fn lists_may_be_null_but_objects_and_numbers_may_not() {
     let read = operation("read", "nil");
     let reply = |field: &str| json!({ "type": "read_ok", field: null });
     assert_eq!(
@@ -234,7 +235,7 @@ fn a_list_may_be_null_but_an_object_and_a_number_may_not() {
 #[test]
 fn malformed_micro_operations_and_messages_are_rejected() {
     let txn = operation("txn", "[[:r 1 nil]]");
-    let bad = [
+    let malformed_micro_ops = [
         json!(["r", 1]),
         json!(["r", 1, null, null]),
         json!(["w", 1, 2]),
@@ -242,7 +243,7 @@ fn malformed_micro_operations_and_messages_are_rejected() {
         json!({ "f": "r" }),
         json!(null),
     ];
-    for micro_op in bad {
+    for micro_op in malformed_micro_ops {
         let reply = json!({ "type": "txn_ok", "txn": [micro_op] });
         assert_eq!(
             parse_reply("txn-list-append", &txn, reply),

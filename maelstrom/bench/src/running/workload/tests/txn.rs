@@ -7,7 +7,7 @@ use super::*;
 /// Returns the micro-operations (function, key and value) of each transaction in a long run.
 fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
     let history = run(workload, settings(1, 4, 1000.0), 10, reply_ok);
-    let parts = |micro_op: &Value| match micro_op.as_seq() {
+    let parse_micro_op = |micro_op: &Value| match micro_op.as_seq() {
         Some([f, key, value]) => (
             f.as_keyword().expect("a keyword").to_owned(),
             key.as_int().expect("an integer"),
@@ -21,14 +21,14 @@ fn transactions(workload: &dyn Workload) -> Vec<Vec<(String, i64, Value)>> {
             .as_seq()
             .expect("a list")
             .iter()
-            .map(parts)
+            .map(parse_micro_op)
             .collect()
     });
     transactions.collect()
 }
 
 #[test]
-fn transactions_have_1_to_4_micro_operations_equally_often() {
+fn transaction_length_is_uniform_from_1_to_4() {
     let transactions = transactions(&TxnListAppend);
     for length in 1..=4 {
         let count = transactions
@@ -41,31 +41,41 @@ fn transactions_have_1_to_4_micro_operations_equally_often() {
 }
 
 #[test]
-fn every_key_is_written_1_to_16_in_order_and_then_replaced() {
+fn key_is_retired_after_16_sequential_writes() {
     let workloads: [(&dyn Workload, &str); 2] = [(&TxnListAppend, "append"), (&TxnRwRegister, "w")];
-    for (workload, write) in workloads {
-        let (mut written, mut seen) = (BTreeMap::<i64, i64>::new(), BTreeSet::new());
+    for (workload, write_function) in workloads {
+        let (mut last_values, mut seen_keys) = (BTreeMap::<i64, i64>::new(), BTreeSet::new());
         for (f, key, value) in transactions(workload).into_iter().flatten() {
-            seen.insert(key);
+            seen_keys.insert(key);
             if f == "r" {
                 assert!(value.is_nil());
                 continue;
             }
-            assert_eq!(f, write);
-            let last = written
+            assert_eq!(f, write_function);
+            let last_value = last_values
                 .insert(key, value.as_int().expect("an integer"))
                 .unwrap_or(0);
-            assert_eq!(written[&key], last + 1);
+            assert_eq!(last_values[&key], last_value + 1);
         }
-        assert_eq!(written.values().max(), Some(&16));
-        let unfinished = written.values().filter(|&&last| last < 16).count();
-        assert!(unfinished <= 10, "{unfinished} keys were given up early");
-        assert!(seen.len() > 100, "only {} keys were used", seen.len());
+        assert_eq!(last_values.values().max(), Some(&16));
+        let unfinished_keys = last_values
+            .values()
+            .filter(|&&last_value| last_value < 16)
+            .count();
+        assert!(
+            unfinished_keys <= 10,
+            "{unfinished_keys} keys were retired early"
+        );
+        assert!(
+            seen_keys.len() > 100,
+            "only {} keys were used",
+            seen_keys.len()
+        );
     }
 }
 
 #[test]
-fn nodes_are_sent_json_and_their_answer_is_recorded_with_keywords() {
+fn client_converts_between_edn_and_json() {
     let mut client = TxnListAppend.client(&settings(1, 1, 1.0));
     let micro_op = |f: &str, value| Value::Vector([Value::keyword(f), 9.into(), value].into());
     let txn = Value::Vector([micro_op("r", Value::Nil), micro_op("append", 3.into())].into());

@@ -1,8 +1,8 @@
-//! Transactions over lists and over registers.
+//! The txn-list-append and txn-rw-register workloads: transactions over lists and over registers.
 //!
 //! A transaction is a list of micro-operations `[f k v]`: reads, and either list appends or register writes. The node
-//! replies with the same list, with the values of the reads filled in. The history records the reply as it is, and the
-//! checker decides whether it is legal.
+//! replies with the same list, with the values of the reads filled in. The history records the reply unchanged, and the
+//! checker decides whether the reply is legal.
 
 mod models;
 
@@ -19,13 +19,13 @@ use crate::generator::{Access, AnyThread, Invocation, KeyPool, Stagger};
 use crate::history::History;
 use crate::limits::{KEYS, STEPS, WRITES_PER_KEY};
 use crate::seed::ChaCha8Rng;
-use models::{accept_models, parse_models};
+use models::{parse_models, validate_models};
 
-/// The txn-list-append workload: lists, to which transactions append.
+/// The txn-list-append workload: each key holds a list, and transactions append to the lists.
 #[derive(Clone, Copy, Debug)]
 pub struct TxnListAppend;
 
-/// The txn-rw-register workload: single values, which transactions overwrite.
+/// The txn-rw-register workload: each key holds a single value, and transactions overwrite the values.
 #[derive(Clone, Copy, Debug)]
 pub struct TxnRwRegister;
 
@@ -70,17 +70,17 @@ impl Workload for TxnListAppend {
                 "LIST",
                 "strict-serializable",
                 "Consistency models that transactions must satisfy, separated by \" , \" (with spaces)",
-                accept_models,
+                validate_models,
             ),
         ]
     }
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
-        transaction(request)
+        invocation_from_request(request)
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
-        vec![Txn::ListAppend.probe(access)]
+        vec![DataModel::ListAppend.probe(access)]
     }
 
     fn scale(&self) -> Scale {
@@ -88,11 +88,11 @@ impl Workload for TxnListAppend {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        Txn::ListAppend.phases(settings)
+        DataModel::ListAppend.phases(settings)
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
-        Box::new(TxnClient(Txn::ListAppend))
+        Box::new(TxnClient(DataModel::ListAppend))
     }
 
     fn rules(&self, _: &Settings) -> Rules {
@@ -134,11 +134,11 @@ impl Workload for TxnRwRegister {
     }
 
     fn operation(&self, _: &str, request: &Json) -> Option<Invocation> {
-        transaction(request)
+        invocation_from_request(request)
     }
 
     fn probe(&self, access: Access, _: &str, _: &Settings) -> Vec<Invocation> {
-        vec![Txn::RwRegister.probe(access)]
+        vec![DataModel::RwRegister.probe(access)]
     }
 
     fn scale(&self) -> Scale {
@@ -150,11 +150,11 @@ impl Workload for TxnRwRegister {
     }
 
     fn phases(&self, settings: &Settings) -> Phases {
-        Txn::RwRegister.phases(settings)
+        DataModel::RwRegister.phases(settings)
     }
 
     fn client(&self, _: &Settings) -> Box<dyn Client> {
-        Box::new(TxnClient(Txn::RwRegister))
+        Box::new(TxnClient(DataModel::RwRegister))
     }
 
     fn rules(&self, settings: &Settings) -> Rules {
@@ -164,20 +164,22 @@ impl Workload for TxnRwRegister {
     fn check(&self, history: &History, settings: &Settings) -> Box<dyn Analysis> {
         let models = parse_models(settings.options.text("consistency-models"));
         let analysis = txn::rw_register::check(history, &models);
-        // Require dependencies only if the nodes are known. Otherwise the history was recorded elsewhere, and may lack
-        // dependencies.
-        match settings.nodes.is_empty() {
-            true => Box::new(analysis),
-            false => Box::new(analysis.with_dependencies_demanded()),
+        // As in Maelstrom, a history without any dependencies between transactions is invalid, because the nodes
+        // returned nothing useful. This rule applies only if the nodes are known. Otherwise the history was recorded by
+        // another tool, and may legitimately have no dependencies.
+        if settings.nodes.is_empty() {
+            Box::new(analysis)
+        } else {
+            Box::new(analysis.with_dependencies_demanded())
         }
     }
 }
 
-/// Returns the operation of a request such as `{"type": "txn", "txn": [["r", 3, null]]}`.
-fn transaction(request: &Json) -> Option<Invocation> {
+/// Converts a request such as `{"type": "txn", "txn": [["r", 3, null]]}` into an operation.
+fn invocation_from_request(request: &Json) -> Option<Invocation> {
     let micro_ops = request.get("txn")?.as_array()?.iter();
     let micro_ops = micro_ops.map(|micro_op| match micro_op.as_array()?.as_slice() {
-        [f, key, value] => Some(step(f.as_str()?, key, value)),
+        [f, key, value] => Some(encode_micro_op(f.as_str()?, key, value)),
         _ => None,
     });
     let micro_ops: Option<_> = micro_ops.collect();
@@ -185,7 +187,7 @@ fn transaction(request: &Json) -> Option<Invocation> {
 }
 
 /// Returns a micro-operation in the history's format.
-fn step(f: &str, key: &Json, value: &Json) -> Value {
+fn encode_micro_op(f: &str, key: &Json, value: &Json) -> Value {
     Value::vector([
         Value::keyword(f),
         Value::from_json(key),
@@ -193,21 +195,21 @@ fn step(f: &str, key: &Json, value: &Json) -> Value {
     ])
 }
 
-/// What the keys of a transactional workload hold.
+/// The data model of a transactional workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Txn {
-    /// Lists.
+enum DataModel {
+    /// Each key holds a list.
     ListAppend,
-    /// Single values.
+    /// Each key holds a single value.
     RwRegister,
 }
 
-impl Txn {
+impl DataModel {
     /// Returns the function name of a write micro-operation.
-    fn write(self) -> &'static str {
+    fn write_function(self) -> &'static str {
         match self {
-            Txn::ListAppend => "append",
-            Txn::RwRegister => "w",
+            DataModel::ListAppend => "append",
+            DataModel::RwRegister => "w",
         }
     }
 
@@ -215,14 +217,15 @@ impl Txn {
         let micro_ops = accesses.into_iter().map(|access| {
             let (f, key, value) = match access {
                 Access::Read(key) => ("r", key, Value::Nil),
-                Access::Write(key, value) => (self.write(), key, value.into()),
+                Access::Write(key, value) => (self.write_function(), key, value.into()),
             };
             Value::Vector([Value::keyword(f), key.into(), value].into())
         });
         Invocation::new("txn", Value::Vector(micro_ops.collect()))
     }
 
-    /// Returns a transaction on one key. A write reads the key first, so that the checker knows the previous value.
+    /// Returns a transaction on one key. A writing transaction reads the key first, so that the checker knows the
+    /// previous value.
     fn probe(self, access: Access) -> Invocation {
         match access {
             Access::Read(_) => self.invocation([access]),
@@ -234,31 +237,33 @@ impl Txn {
     fn phases(self, settings: &Settings) -> Phases {
         let options = &settings.options;
         let mut keys = KeyPool::new(options.get("key-count"), options.get("max-writes-per-key"));
-        let length_max = options.get("max-txn-length");
+        let max_length = options.get("max-txn-length");
         let stream = move |rng: &mut ChaCha8Rng| {
-            let length = rng.random_range(1..=length_max);
+            let length = rng.random_range(1..=max_length);
             self.invocation((0..length).map(|_| keys.draw(rng)))
         };
         Phases::main(Stagger::new(settings.rate, AnyThread(stream)))
     }
 
     /// Validates a micro-operation of a reply, and converts it to the history's format.
-    fn micro_op(self, micro_op: &Json) -> Result<Value, Malformed> {
+    fn parse_micro_op(self, micro_op: &Json) -> Result<Value, Malformed> {
         let malformed = |problem: &str| Malformed(format!("{problem}: {micro_op}"));
         let Some([f, key, value]) = micro_op.as_array().map(Vec::as_slice) else {
             return Err(malformed("a micro-operation must be [f, key, value]"));
         };
         match f.as_str() {
-            Some("r") if self == Txn::ListAppend && !(value.is_array() || value.is_null()) => {
+            Some("r")
+                if self == DataModel::ListAppend && !(value.is_array() || value.is_null()) =>
+            {
                 Err(malformed("a read must yield a list or null"))
             }
-            Some(f) if f == "r" || f == self.write() => Ok(step(f, key, value)),
+            Some(f) if f == "r" || f == self.write_function() => Ok(encode_micro_op(f, key, value)),
             _ => Err(malformed("unknown function in a micro-operation")),
         }
     }
 }
 
-struct TxnClient(Txn);
+struct TxnClient(DataModel);
 
 impl Client for TxnClient {
     fn invoke(&mut self, invocation: &Invocation) -> Step {
@@ -273,7 +278,7 @@ impl Client for TxnClient {
             other => return Err(Malformed(format!("txn must be a list, not {other}"))),
         };
         fields.end()?;
-        let micro_ops = micro_ops.iter().map(|op| self.0.micro_op(op));
+        let micro_ops = micro_ops.iter().map(|op| self.0.parse_micro_op(op));
         Ok(Step::Ok(Value::Vector(
             micro_ops.collect::<Result<_, _>>()?,
         )))

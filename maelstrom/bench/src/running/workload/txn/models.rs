@@ -4,16 +4,16 @@ use crate::check::txn;
 use crate::names::nearest;
 
 /// Checks that every name in the list is a known model.
-pub(super) fn accept_models(text: &str) -> Result<(), String> {
+pub(super) fn validate_models(text: &str) -> Result<(), String> {
     for model in parse_models(text) {
         if !txn::is_model(&model) {
-            return Err(unknown_model(&model));
+            return Err(unknown_model_message(&model));
         }
     }
     Ok(())
 }
 
-fn unknown_model(name: &str) -> String {
+fn unknown_model_message(name: &str) -> String {
     if name.contains(',') {
         return format!(
             "must separate models by a comma with a space on both sides, unlike {name:?}"
@@ -33,9 +33,9 @@ fn unknown_model(name: &str) -> String {
 pub(super) fn parse_models(text: &str) -> Vec<String> {
     let mut models: Vec<String> = Vec::new();
     for part in text.trim().split(',') {
-        let is_spaced = part.starts_with(char::is_whitespace);
+        let has_leading_space = part.starts_with(char::is_whitespace);
         match models.last_mut() {
-            Some(last) if !(is_spaced && last.ends_with(char::is_whitespace)) => {
+            Some(last) if !(has_leading_space && last.ends_with(char::is_whitespace)) => {
                 last.push(',');
                 last.push_str(part);
             }
@@ -53,22 +53,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn models_are_separated_by_a_comma_between_spaces() {
+    fn separator_is_a_comma_surrounded_by_spaces() {
         assert_eq!(parse_models("a , b"), ["a", "b"]);
         assert_eq!(parse_models("a,b"), ["a,b"]);
         assert_eq!(parse_models("a, b"), ["a, b"]);
     }
 
     #[test]
-    fn unknown_model_is_refused_with_the_nearest_name() {
-        assert_eq!(accept_models("serializable , read-committed"), Ok(()));
+    fn unknown_model_error_suggests_closest_name() {
+        assert_eq!(validate_models("serializable , read-committed"), Ok(()));
         for (text, expected) in [
             ("serialisable", "did you mean serializable?"),
             ("SERIALIZABLE", "did you mean serializable?"),
             ("read-comitted", "did you mean read-committed?"),
             ("serializable,read-committed", "space on both sides"),
         ] {
-            let error = accept_models(text).unwrap_err();
+            let error = validate_models(text).unwrap_err();
             assert!(error.contains(expected), "{error}");
         }
     }

@@ -1,8 +1,8 @@
 //! The unique-ids checker. It checks that all acknowledged IDs are distinct.
 //!
-//! Two IDs are the same if they have the same value and type: 1, 1.0 and "1" are three IDs. The results include the
-//! range of the IDs. As in Maelstrom, IDs that cannot be compared (strings with integers, or objects) make the verdict
-//! unknown.
+//! Two IDs are the same if they have the same value and type: 1, 1.0 and "1" are three different IDs. The results
+//! include the range of the IDs. As in Maelstrom, IDs that cannot be compared (a mix of strings and integers, or any
+//! JSON object) make the verdict unknown.
 
 use std::cmp::{Ordering, Reverse};
 use std::fmt;
@@ -12,11 +12,11 @@ use crate::check::{Analysis, Contradiction, Finding, Flaw, VALID_IN_EDDY, Verdic
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of duplicate IDs in the results.
-const LISTED_MAX: usize = 48;
+/// The maximum number of duplicate IDs that the results map lists.
+const MAX_LISTED_DUPLICATES: usize = 48;
 
-/// The maximum number of duplicate IDs in an explanation.
-const EXPLAINED_MAX: usize = 8;
+/// The maximum number of duplicate IDs that an explanation lists.
+const MAX_EXAMPLES: usize = 8;
 
 /// The result of the unique-ids checker.
 #[derive(Clone, Debug)]
@@ -27,11 +27,11 @@ pub struct UniqueIdsAnalysis {
     pub acknowledged_count: usize,
     /// Every ID that was received more than once, with its count. Sorted by count and then by ID, both descending.
     pub duplicated: Vec<(Value, usize)>,
-    /// The smallest and the largest ID, if there are any. An error holds two IDs that cannot be compared.
+    /// The smallest and the largest ID, if there are any. The value is an error if two IDs cannot be compared.
     pub range: Result<Option<(Value, Value)>, Unordered>,
     explanation: Option<String>,
-    /// The operations that received a duplicated id, in the order of `duplicated`.
-    receivers: Vec<Vec<usize>>,
+    /// For each entry of `duplicated`, the history indices of the operations that received the ID.
+    operation_indices: Vec<Vec<usize>>,
 }
 
 /// Two IDs that cannot be compared.
@@ -40,50 +40,55 @@ pub struct Unordered(pub Value, pub Value);
 
 /// Checks a history for duplicate IDs.
 pub fn check(history: &History) -> UniqueIdsAnalysis {
-    let ok = history.clients().filter(|op| op.kind == Kind::Ok);
-    let mut answers: Vec<&Operation> = ok.collect();
-    // The sort is stable: operations with equal ids stay in their order.
-    answers.sort_by_key(|op| &op.value);
-    let by_id = || answers.chunk_by(|a, b| a.value == b.value);
-    let mut repeated: Vec<&[&Operation]> = by_id().filter(|ops| ops.len() > 1).collect();
-    repeated.sort_by_key(|ops| Reverse((ops.len(), &ops[0].value)));
+    let successful_ops = history.clients().filter(|op| op.kind == Kind::Ok);
+    let mut completions: Vec<&Operation> = successful_ops.collect();
+    // The sort is stable: operations with equal IDs stay in history order.
+    completions.sort_by_key(|op| &op.value);
+    let groups_by_id = || completions.chunk_by(|a, b| a.value == b.value);
+    let mut duplicate_groups: Vec<&[&Operation]> =
+        groups_by_id().filter(|ops| ops.len() > 1).collect();
+    duplicate_groups.sort_by_key(|ops| Reverse((ops.len(), &ops[0].value)));
 
-    let range = range(by_id().map(|ops| &ops[0].value));
-    let duplicated = repeated.iter().map(|ops| (ops[0].value.clone(), ops.len()));
+    let range = id_range(groups_by_id().map(|ops| &ops[0].value));
+    let duplicated = duplicate_groups
+        .iter()
+        .map(|ops| (ops[0].value.clone(), ops.len()));
     let indices = |ops: &&[&Operation]| ops.iter().map(|op| op.index).collect();
     UniqueIdsAnalysis {
         attempted_count: history.pairs().count(),
-        acknowledged_count: answers.len(),
+        acknowledged_count: completions.len(),
         duplicated: duplicated.collect(),
-        explanation: explain(range.as_ref().err(), &repeated),
+        explanation: explain(range.as_ref().err(), &duplicate_groups),
         range,
-        receivers: repeated.iter().map(indices).collect(),
+        operation_indices: duplicate_groups.iter().map(indices).collect(),
     }
 }
 
 /// Returns the smallest and the largest ID.
-fn range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Value)>, Unordered> {
+fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Value)>, Unordered> {
     let mut range: Option<(&Value, &Value)> = None;
     for id in ids {
         // The first ID is compared with itself, because even a single object is not comparable.
-        let (least, greatest) = range.unwrap_or((id, id));
+        let (min_id, max_id) = range.unwrap_or((id, id));
         let unordered = |other: &Value| Unordered(other.clone(), id.clone());
-        let below = order(id, least).ok_or_else(|| unordered(least))?;
-        let above = order(id, greatest).ok_or_else(|| unordered(greatest))?;
-        let least = if below.is_lt() { id } else { least };
-        range = Some((least, if above.is_gt() { id } else { greatest }));
+        let versus_min = compare_ids(id, min_id).ok_or_else(|| unordered(min_id))?;
+        let versus_max = compare_ids(id, max_id).ok_or_else(|| unordered(max_id))?;
+        let min_id = if versus_min.is_lt() { id } else { min_id };
+        range = Some((min_id, if versus_max.is_gt() { id } else { max_id }));
     }
-    Ok(range.map(|(least, greatest)| (least.clone(), greatest.clone())))
+    Ok(range.map(|(min_id, max_id)| (min_id.clone(), max_id.clone())))
 }
 
 /// Compares values as Clojure does: numbers by value regardless of type, vectors by length and then by content, and
 /// `nil` before everything. Other values of different types are not comparable.
-fn order(a: &Value, b: &Value) -> Option<Ordering> {
+fn compare_ids(a: &Value, b: &Value) -> Option<Ordering> {
     match (a, b) {
         (Value::Nil, _) | (_, Value::Nil) => Some(b.is_nil().cmp(&a.is_nil())),
         (Value::Int(a), Value::Float(b)) => (a.get() as f64).partial_cmp(&b.0),
         (Value::BigInt(a), Value::Float(b)) => a.to_f64().partial_cmp(&b.0),
-        (Value::Float(_), Value::Int(_) | Value::BigInt(_)) => order(b, a).map(Ordering::reverse),
+        (Value::Float(_), Value::Int(_) | Value::BigInt(_)) => {
+            compare_ids(b, a).map(Ordering::reverse)
+        }
         (Value::Int(_) | Value::BigInt(_), Value::Int(_) | Value::BigInt(_))
         | (Value::Float(_), Value::Float(_))
         | (Value::Bool(_), Value::Bool(_))
@@ -92,34 +97,37 @@ fn order(a: &Value, b: &Value) -> Option<Ordering> {
         | (Value::Symbol(_), Value::Symbol(_)) => Some(a.cmp(b)),
         (Value::Vector(a), Value::Vector(b)) if a.len() != b.len() => Some(a.len().cmp(&b.len())),
         (Value::Vector(a), Value::Vector(b)) => {
-            let orders = a.iter().zip(b.iter()).map(|(a, b)| order(a, b));
-            let mut unequal = orders.filter(|order| *order != Some(Ordering::Equal));
-            unequal.next().unwrap_or(Some(Ordering::Equal))
+            let orderings = a.iter().zip(b.iter()).map(|(a, b)| compare_ids(a, b));
+            let mut differences = orderings.filter(|ordering| *ordering != Some(Ordering::Equal));
+            differences.next().unwrap_or(Some(Ordering::Equal))
         }
         _ => None,
     }
 }
 
-fn explain(unordered: Option<&Unordered>, repeated: &[&[&Operation]]) -> Option<String> {
+fn explain(unordered: Option<&Unordered>, duplicate_groups: &[&[&Operation]]) -> Option<String> {
     let mut lines = Vec::new();
-    let examples = repeated.iter().map(|ops| {
-        let (id, times) = (&ops[0].value, ops.len());
-        let cited: Vec<_> = ops.iter().take(3).map(|op| cite(op)).collect();
-        let more = if times > 3 { ", …" } else { "" };
-        format!("{id}, {times} times: to {}{more}", cited.join(", "))
+    let examples = duplicate_groups.iter().map(|ops| {
+        let (id, occurrences) = (&ops[0].value, ops.len());
+        let citations: Vec<_> = ops.iter().take(3).map(|op| cite(op)).collect();
+        let ellipsis = if occurrences > 3 { ", …" } else { "" };
+        format!(
+            "{id}, {occurrences} times: to {}{ellipsis}",
+            citations.join(", ")
+        )
     });
-    if let count @ 1.. = repeated.len() {
-        let examples = indented(examples, EXPLAINED_MAX);
+    if let count @ 1.. = duplicate_groups.len() {
+        let examples = indented(examples, MAX_EXAMPLES);
         lines.push(format!("ids handed out more than once: {count}{examples}"));
     }
     if let Some(unordered) = unordered {
-        let finding = if repeated.is_empty() {
+        let prefix = if duplicate_groups.is_empty() {
             "the IDs are unique, but "
         } else {
             ""
         };
         lines.push(format!(
-            "{finding}{unordered}. Use only strings or only integers"
+            "{prefix}{unordered}. Use only strings or only integers"
         ));
     }
     (!lines.is_empty()).then(|| lines.join("\n"))
@@ -153,7 +161,7 @@ impl Analysis for UniqueIdsAnalysis {
     }
 
     fn to_edn(&self) -> Value {
-        let (least, greatest) = match &self.range {
+        let (min_id, max_id) = match &self.range {
             Err(unordered) => {
                 return Value::map([
                     ("valid?", self.verdict().to_edn()),
@@ -164,35 +172,37 @@ impl Analysis for UniqueIdsAnalysis {
             Ok(Some(range)) => range.clone(),
             Ok(None) => (Value::Nil, Value::Nil),
         };
-        let listed = self.duplicated.iter().take(LISTED_MAX);
-        let duplicated = listed.map(|(id, count)| (id.clone(), (*count).into()));
+        let listed_duplicates = self.duplicated.iter().take(MAX_LISTED_DUPLICATES);
+        let duplicated = listed_duplicates.map(|(id, count)| (id.clone(), (*count).into()));
         Value::map([
             ("valid?", self.verdict().to_edn()),
             ("attempted-count", self.attempted_count.into()),
             ("acknowledged-count", self.acknowledged_count.into()),
             ("duplicated-count", self.duplicated.len().into()),
             ("duplicated", Value::Map(duplicated.collect())),
-            ("range", Value::vector([least, greatest])),
+            ("range", Value::vector([min_id, max_id])),
         ])
     }
 
     fn findings(&self) -> Vec<Finding> {
         let text = self.explanation().filter(|_| !self.duplicated.is_empty());
-        Vec::from_iter(text.map(|text| Finding::new("duplicate-id", text, self.receivers.concat())))
+        Vec::from_iter(
+            text.map(|text| Finding::new("duplicate-id", text, self.operation_indices.concat())),
+        )
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let repeated = self
+        let duplicates = self
             .duplicated
             .iter()
-            .zip(&self.receivers)
-            .take(EXPLAINED_MAX);
-        let repeated = repeated.map(|((id, count), receivers)| {
+            .zip(&self.operation_indices)
+            .take(MAX_EXAMPLES);
+        let duplicates = duplicates.map(|((id, count), operation_indices)| {
             let text = format!("{} was handed out {count} times", id.words());
-            let found = Contradiction::new("duplicate-id", text, receivers.clone());
-            found.about(Flaw::Duplicated, None, vec![id.clone()])
+            let contradiction = Contradiction::new("duplicate-id", text, operation_indices.clone());
+            contradiction.about(Flaw::Duplicated, None, vec![id.clone()])
         });
-        repeated.collect()
+        duplicates.collect()
     }
 
     fn explanation(&self) -> Option<String> {
@@ -214,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicate_id_is_invalid_and_distinct_ids_are_valid() {
+    fn only_duplicate_ids_are_invalid() {
         let valid = check_ids(&["7", "8", "9"]);
         assert_eq!(valid.verdict(), Verdict::Valid);
         assert_eq!(valid.explanation(), None);
@@ -247,11 +257,14 @@ mod tests {
             "the IDs are unique, but Maelstrom's checker sorts the IDs, and crashes because it cannot compare JSON \
              objects such as {\"n\":1}. Use only strings or only integers"
         );
-        let repeated = check_ids(&["\"a\"", "\"a\"", "1"]);
-        assert_eq!(repeated.verdict(), Verdict::Unknown);
-        assert_eq!(repeated.to_edn().get(VALID_IN_EDDY), Some(&false.into()));
+        let with_duplicate = check_ids(&["\"a\"", "\"a\"", "1"]);
+        assert_eq!(with_duplicate.verdict(), Verdict::Unknown);
+        assert_eq!(
+            with_duplicate.to_edn().get(VALID_IN_EDDY),
+            Some(&false.into())
+        );
         assert!(
-            repeated
+            with_duplicate
                 .explanation()
                 .unwrap()
                 .contains("handed out more than once: 1")
@@ -259,14 +272,14 @@ mod tests {
     }
 
     #[test]
-    fn vectors_are_ordered_by_length_first_and_nil_comes_before_everything() {
+    fn nil_sorts_first_and_vectors_sort_by_length() {
         let analysis = check_ids(&["[9]", "[1 1]", "nil", "[1 0]"]);
         let expected = (Value::Nil, value("[1 1]"));
         assert_eq!(analysis.range, Ok(Some(expected)));
     }
 
     #[test]
-    fn no_id_at_all_is_valid() {
+    fn empty_history_is_valid() {
         let analysis = check_ids(&[]);
         assert_eq!(analysis.verdict(), Verdict::Valid);
         assert_eq!(analysis.to_edn().get("range"), Some(&value("[nil nil]")));

@@ -1,10 +1,10 @@
-//! Unique IDs: no id may be generated twice.
+//! Unique IDs: no ID may be generated twice.
 
 mod check;
 
 use serde_json::Value as Json;
 
-use super::calls::{Call, Calls};
+use super::calls::{Call, CallTable};
 use super::{Client, Phases, RequestSpec, Rules, Scale, Settings, Workload};
 use crate::check::Analysis;
 use crate::edn::Value;
@@ -14,7 +14,7 @@ use crate::seed::ChaCha8Rng;
 
 pub use check::UniqueIdsAnalysis;
 
-const CALLS: Calls = Calls(&[Call::read("generate", |reply| reply.take_any("id"))]);
+const CALLS: CallTable = CallTable(&[Call::read("generate", |reply| reply.take_any("id"))]);
 
 /// The unique-ids workload.
 #[derive(Clone, Copy, Debug)]
@@ -50,7 +50,8 @@ impl Workload for UniqueIds {
     }
 
     fn scale(&self) -> Scale {
-        // With more than ten nodes, node 1's ID 11 and node 11's ID 1 can collide.
+        // More than ten nodes are needed to catch IDs that are concatenated without a separator: node 1 with counter 11
+        // collides with node 11 with counter 1.
         Scale {
             nodes_max: 16,
             rate: 300,

@@ -1,105 +1,112 @@
-//! Central, non-preemptive schedulers. They differ from the ideal scheduler in that a started job keeps its slot, as it
-//! does on the workers.
+//! Central, non-preemptive schedulers. Unlike the ideal scheduler, and like the real workers, they let a job keep its
+//! slot until it finishes.
 //!
 //! These schedulers know the size of each arriving job and the speed of each worker, have all slots of the cluster in
-//! one pool, and move jobs instantly. A job starts on the fastest free slot, or waits for a busy slot on which it would
-//! finish sooner. No queue order minimizes the p99 slowdown at every load, so the checker uses the best result of these
-//! three:
+//! one pool, and move jobs instantly. A job starts on the fastest free slot, unless it would finish sooner by waiting
+//! for a busy slot. No single queueing policy minimizes the p99 slowdown at every load, so the checker simulates three
+//! policies and uses the best result:
 //!
 //! - first come, first served
 //! - shortest job first
-//! - by arrival time plus 32 times the work, with at most 40% of the slots for jobs of more than ten units
+//! - lowest `arrival + 32 * work` first, where jobs of more than ten units may use at most 40% of the slots
 //!
 //! The gap between the best result and the ideal scheduler shows the benefit of preemption.
 
-use super::pool::{Job, Pool, first};
+use super::pool::{Job, Pool, earliest};
 use crate::history::quantile;
 
-/// A job with more units than this is long.
-const LONG_UNITS: u64 = 10;
+/// A job counts as long if it has more units than this.
+const LONG_JOB_THRESHOLD: u64 = 10;
 
-/// The fraction of slots that long jobs may use, if the rule limits them.
-const LONG_SHARE: f64 = 0.4;
+/// The fraction of slots that long jobs may use, under the aging policy.
+const LONG_JOB_SLOT_FRACTION: f64 = 0.4;
 
-/// The weight of a job's work, relative to its arrival time, in the queue order.
-const AGING: f64 = 32.0;
+/// The weight of a job's work, relative to its arrival time, in the sort key of the aging policy.
+const WORK_WEIGHT: f64 = 32.0;
 
 /// The order in which waiting jobs start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Rule {
+enum Policy {
     FirstComeFirstServed,
     ShortestFirst,
     /// Orders jobs by arrival time plus weighted work, and limits the slots for long jobs.
-    Aged,
+    Aging,
 }
 
-impl Rule {
-    fn key(self, job: Job) -> f64 {
+impl Policy {
+    fn sort_key(self, job: Job) -> f64 {
         match self {
-            Rule::FirstComeFirstServed => job.arrival,
-            Rule::ShortestFirst => job.work,
-            Rule::Aged => job.arrival + AGING * job.work,
+            Policy::FirstComeFirstServed => job.arrival,
+            Policy::ShortestFirst => job.work,
+            Policy::Aging => job.arrival + WORK_WEIGHT * job.work,
         }
     }
 
-    fn long_slots(self, slots: usize) -> usize {
+    fn max_long_job_slots(self, slots: usize) -> usize {
         match self {
-            Rule::Aged => ((slots as f64 * LONG_SHARE).ceil() as usize).max(1),
+            Policy::Aging => ((slots as f64 * LONG_JOB_SLOT_FRACTION).ceil() as usize).max(1),
             _ => slots,
         }
     }
 }
 
-/// A job that has begun.
-struct Running {
+/// A job that occupies a slot.
+struct RunningJob {
     slot: usize,
     end: f64,
     is_long: bool,
 }
 
-/// Returns the p99 slowdown under the best rule. `jobs` must be in arrival order.
+/// Returns the p99 slowdown under the best policy. `jobs` must be in arrival order.
 pub(super) fn slowdown_p99(jobs: &[Job], pool: &Pool) -> Option<f64> {
-    let rules = [Rule::FirstComeFirstServed, Rule::ShortestFirst, Rule::Aged];
-    let p99 = |rule| {
-        let mut slowdowns = simulate(jobs, pool.clone(), rule);
+    let policies = [
+        Policy::FirstComeFirstServed,
+        Policy::ShortestFirst,
+        Policy::Aging,
+    ];
+    let p99 = |policy| {
+        let mut slowdowns = simulate(jobs, pool.clone(), policy);
         slowdowns.sort_by(f64::total_cmp);
         quantile(&slowdowns, 0.99)
     };
-    rules.into_iter().filter_map(p99).min_by(f64::total_cmp)
+    policies.into_iter().filter_map(p99).min_by(f64::total_cmp)
 }
 
 /// Runs the jobs and returns their slowdowns in start order.
-fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
+fn simulate(jobs: &[Job], mut pool: Pool, policy: Policy) -> Vec<f64> {
     let mut slowdowns = Vec::with_capacity(jobs.len());
-    let mut waiting = Waiting::default();
-    let mut running: Vec<Running> = Vec::new();
-    let mut next = 0;
+    let mut waiting = WaitQueue::default();
+    let mut running: Vec<RunningJob> = Vec::new();
+    let mut next_job = 0;
     loop {
-        let ends = running.iter().map(|run| Some(run.end));
-        let arrival = jobs.get(next).map(|job| job.arrival);
-        // A speed change is an event only while jobs are waiting, because they may be waiting for a slow worker to
-        // recover.
-        let change = pool.next_change().filter(|_| !waiting.is_empty());
-        let Some(now) = first(ends.chain([arrival, change])) else {
+        let end_times = running.iter().map(|running_job| Some(running_job.end));
+        let arrival = jobs.get(next_job).map(|job| job.arrival);
+        // A speed change is an event only while jobs are waiting, because those jobs may be waiting for a slow worker
+        // to recover.
+        let change = pool.next_speed_change().filter(|_| !waiting.is_empty());
+        let Some(now) = earliest(end_times.chain([arrival, change])) else {
             return slowdowns;
         };
         pool.advance_to(now);
-        running.retain(|run| run.end > now);
-        while let Some(&job) = jobs.get(next).filter(|job| job.arrival <= now) {
-            waiting.insert(rule.key(job), job);
-            next += 1;
+        running.retain(|running_job| running_job.end > now);
+        while let Some(&job) = jobs.get(next_job).filter(|job| job.arrival <= now) {
+            waiting.insert(policy.sort_key(job), job);
+            next_job += 1;
         }
         loop {
-            let long = running.iter().filter(|run| run.is_long).count();
-            let may_be_long = long < rule.long_slots(pool.slots.len());
-            let Some((job, is_long)) = waiting.first(may_be_long) else {
+            let long_job_count = running
+                .iter()
+                .filter(|running_job| running_job.is_long)
+                .count();
+            let allows_long_job = long_job_count < policy.max_long_job_slots(pool.slots.len());
+            let Some((job, is_long)) = waiting.peek(allows_long_job) else {
                 break;
             };
             let Some((slot, end)) = choose_slot(job, now, &running, &pool) else {
                 break;
             };
-            waiting.list(is_long).pop();
-            running.push(Running { slot, end, is_long });
+            waiting.list_mut(is_long).pop();
+            running.push(RunningJob { slot, end, is_long });
             let service = job.work * pool.slots[slot].slowness;
             slowdowns.push((end - job.arrival) / service);
         }
@@ -108,30 +115,31 @@ fn simulate(jobs: &[Job], mut pool: Pool, rule: Rule) -> Vec<f64> {
 
 /// Returns the free slot on which the job finishes first, and the finish time. Returns `None` if no slot is free or the
 /// job would finish sooner on a busy slot.
-fn choose_slot(job: Job, now: f64, running: &[Running], pool: &Pool) -> Option<(usize, f64)> {
+fn choose_slot(job: Job, now: f64, running: &[RunningJob], pool: &Pool) -> Option<(usize, f64)> {
     let mut free_at = vec![now; pool.slots.len()];
-    for run in running {
-        free_at[run.slot] = run.end;
+    for running_job in running {
+        free_at[running_job.slot] = running_job.end;
     }
-    let ends = free_at.iter().zip(&pool.slots).enumerate();
-    let ends = ends.map(|(i, (at, slot))| (i, at + job.work * slot.slowness));
-    let (slot, end) = ends.min_by(|(_, a), (_, b)| a.total_cmp(b))?;
+    let end_times = free_at.iter().zip(&pool.slots).enumerate();
+    let end_times = end_times.map(|(i, (start, slot))| (i, start + job.work * slot.slowness));
+    let (slot, end) = end_times.min_by(|(_, a), (_, b)| a.total_cmp(b))?;
     (free_at[slot] <= now).then_some((slot, end))
 }
 
 /// The waiting jobs, with separate lists for long and short jobs. Each list is sorted in reverse, so that its last job
 /// starts next.
 #[derive(Default)]
-struct Waiting {
+struct WaitQueue {
     short: Vec<(f64, Job)>,
     long: Vec<(f64, Job)>,
 }
 
-impl Waiting {
-    fn list(&mut self, is_long: bool) -> &mut Vec<(f64, Job)> {
-        match is_long {
-            true => &mut self.long,
-            false => &mut self.short,
+impl WaitQueue {
+    fn list_mut(&mut self, is_long: bool) -> &mut Vec<(f64, Job)> {
+        if is_long {
+            &mut self.long
+        } else {
+            &mut self.short
         }
     }
 
@@ -140,19 +148,19 @@ impl Waiting {
     }
 
     fn insert(&mut self, key: f64, job: Job) {
-        let list = self.list(job.units > LONG_UNITS);
+        let list = self.list_mut(job.units > LONG_JOB_THRESHOLD);
         let index = list.partition_point(|(other, _)| *other > key);
         list.insert(index, (key, job));
     }
 
-    /// Returns the job to start next, and whether it is long.
-    fn first(&self, may_be_long: bool) -> Option<(Job, bool)> {
+    /// Returns the job to start next, and whether it is long. Long jobs are skipped unless `allows_long_job` is set.
+    fn peek(&self, allows_long_job: bool) -> Option<(Job, bool)> {
         let short = self.short.last().map(|entry| (entry, false));
-        let long = self.long.last().filter(|_| may_be_long);
+        let long = self.long.last().filter(|_| allows_long_job);
         let long = long.map(|entry| (entry, true));
-        let first = short.into_iter().chain(long);
-        let first = first.min_by(|((a, _), _), ((b, _), _)| a.total_cmp(b));
-        first.map(|((_, job), is_long)| (*job, is_long))
+        let candidates = short.into_iter().chain(long);
+        let best = candidates.min_by(|((a, _), _), ((b, _), _)| a.total_cmp(b));
+        best.map(|((_, job), is_long)| (*job, is_long))
     }
 }
 
@@ -169,39 +177,39 @@ mod tests {
     }
 
     #[test]
-    fn job_that_has_begun_keeps_its_slot() {
+    fn running_job_is_not_preempted() {
         let jobs = [job(0.0, 100.0), job(50.0, 10.0)];
-        let slowdowns = simulate(&jobs, Pool::at_full_speed(1), Rule::ShortestFirst);
+        let slowdowns = simulate(&jobs, Pool::at_full_speed(1), Policy::ShortestFirst);
         assert_eq!(slowdowns, [1.0, 6.0]);
     }
 
     #[test]
-    fn shortest_job_begins_first() {
+    fn shortest_job_starts_first() {
         let jobs = [job(0.0, 10.0), job(1.0, 40.0), job(2.0, 20.0)];
-        let run = |rule| simulate(&jobs, Pool::at_full_speed(1), rule);
-        assert_eq!(run(Rule::ShortestFirst), [1.0, 28.0 / 20.0, 69.0 / 40.0]);
-        let slowdowns = run(Rule::FirstComeFirstServed);
+        let run = |policy| simulate(&jobs, Pool::at_full_speed(1), policy);
+        assert_eq!(run(Policy::ShortestFirst), [1.0, 28.0 / 20.0, 69.0 / 40.0]);
+        let slowdowns = run(Policy::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 49.0 / 40.0, 68.0 / 20.0]);
     }
 
     #[test]
-    fn long_jobs_leave_slots_to_short_ones() {
+    fn aging_policy_reserves_slots_for_short_jobs() {
         let jobs = [job(0.0, 100.0), job(0.0, 100.0), job(10.0, 10.0)];
         // Long jobs may hold only one of the two slots, so the second long job waits.
-        let slowdowns = simulate(&jobs, Pool::at_full_speed(2), Rule::Aged);
+        let slowdowns = simulate(&jobs, Pool::at_full_speed(2), Policy::Aging);
         assert_eq!(slowdowns, [1.0, 1.0, 2.0]);
     }
 
     #[test]
-    fn job_waits_for_a_fast_slot_if_it_ends_sooner_there() {
-        let pool = Pool::at_full_speed(2).with_change(0.0, 5.0);
+    fn job_waits_for_fast_slot_only_if_worthwhile() {
+        let pool = Pool::at_full_speed(2).with_speed_change(0.0, 5.0);
         let jobs = [job(0.0, 20.0), job(0.0, 10.0)];
         // On the slow slot the second job would take 50 s.
-        let slowdowns = simulate(&jobs, pool.clone(), Rule::FirstComeFirstServed);
+        let slowdowns = simulate(&jobs, pool.clone(), Policy::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 3.0]);
         // This second job takes only 5 s on the slow slot, so it does not wait 20 s for the fast slot.
         let jobs = [job(0.0, 20.0), job(0.0, 1.0)];
-        let slowdowns = simulate(&jobs, pool, Rule::FirstComeFirstServed);
+        let slowdowns = simulate(&jobs, pool, Policy::FirstComeFirstServed);
         assert_eq!(slowdowns, [1.0, 1.0]);
     }
 }

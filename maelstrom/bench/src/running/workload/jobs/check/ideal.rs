@@ -1,23 +1,24 @@
-//! The ideal scheduler, which is the baseline for the nodes' policies.
+//! The ideal scheduler, which is the baseline that the nodes' scheduling policy is compared with.
 //!
 //! This scheduler knows the size of each arriving job and the speed of each worker. It has all slots of the cluster in
 //! one pool, moves jobs instantly, and can preempt and resume them. It always runs the jobs with the least remaining
-//! work, the shortest on the fastest slot (shortest remaining processing time, SRPT; Schrage 1968).
+//! work, and gives the fastest slot to the shortest job. This policy is called shortest remaining processing time
+//! (SRPT; Schrage 1968).
 //!
-//! On a single server, SRPT minimizes the mean response time. The nodes have fewer options: they must place a job
-//! without knowing future arrivals, cannot preempt it, and need messages for everything. The slowdowns of SRPT are
-//! therefore a lower bound in practice, although not provably for every percentile.
+//! On a single server, SRPT minimizes the mean response time. Real nodes are more constrained: they cannot see future
+//! arrivals, cannot preempt a job, and must coordinate through messages. SRPT's slowdowns (latency divided by service
+//! time) are therefore a lower bound in practice, although not provably at every percentile.
 
-use super::pool::{Job, Pool, first};
+use super::pool::{Job, Pool, earliest};
 
 /// Remaining work below this threshold is floating-point rounding error and counts as zero.
-const NO_WORK: f64 = 1e-9;
+const WORK_EPSILON: f64 = 1e-9;
 
-/// A job that has not ended.
-struct Active {
-    job: usize,
-    /// The remaining work.
-    remaining: f64,
+/// A job that has arrived but has not finished.
+struct ActiveJob {
+    job_index: usize,
+    /// The remaining work, in seconds at full speed.
+    remaining_work: f64,
 }
 
 /// Returns the sorted slowdowns of `jobs`, which must be in arrival order.
@@ -27,54 +28,57 @@ pub(super) fn slowdowns(jobs: &[Job], pool: Pool) -> Vec<f64> {
     slowdowns
 }
 
-/// Runs the jobs and returns their slowdowns in completion order. As with the real nodes, a slowdown is relative to the
-/// service time at the speed of the job's slot when the job started.
+/// Runs the jobs and returns their slowdowns in completion order. As for the real nodes, the service time in a slowdown
+/// is based on the speed of the slot on which the job started.
 fn simulate(jobs: &[Job], mut pool: Pool) -> Vec<f64> {
     // Sorted by remaining work. The running jobs come first.
-    let mut active: Vec<Active> = Vec::new();
-    let mut began_at_slowness: Vec<Option<f64>> = vec![None; jobs.len()];
+    let mut active_jobs: Vec<ActiveJob> = Vec::new();
+    let mut initial_slowness: Vec<Option<f64>> = vec![None; jobs.len()];
     let mut slowdowns = Vec::with_capacity(jobs.len());
-    let (mut now, mut next) = (0.0, 0);
+    let (mut now, mut next_job) = (0.0, 0);
     loop {
         pool.slots.sort_by(|a, b| a.slowness.total_cmp(&b.slowness));
-        for (run, slot) in active.iter().zip(&pool.slots) {
-            began_at_slowness[run.job].get_or_insert(slot.slowness);
+        for (active_job, slot) in active_jobs.iter().zip(&pool.slots) {
+            initial_slowness[active_job.job_index].get_or_insert(slot.slowness);
         }
-        let running = active.iter().zip(&pool.slots);
-        let end = running.map(|(run, slot)| Some(now + run.remaining * slot.slowness));
-        let arrival = jobs.get(next).map(|job| job.arrival);
-        let Some(event) = first(end.chain([arrival])) else {
+        let running = active_jobs.iter().zip(&pool.slots);
+        let end_times =
+            running.map(|(active_job, slot)| Some(now + active_job.remaining_work * slot.slowness));
+        let arrival = jobs.get(next_job).map(|job| job.arrival);
+        let Some(event_time) = earliest(end_times.chain([arrival])) else {
             return slowdowns;
         };
-        let event = first([Some(event), pool.next_change()]).expect("there is an event");
-        for (run, slot) in active.iter_mut().zip(&pool.slots) {
-            run.remaining -= (event - now) / slot.slowness;
+        let event_time =
+            earliest([Some(event_time), pool.next_speed_change()]).expect("there is an event");
+        for (active_job, slot) in active_jobs.iter_mut().zip(&pool.slots) {
+            active_job.remaining_work -= (event_time - now) / slot.slowness;
         }
-        now = event;
+        now = event_time;
         pool.advance_to(now);
-        active.retain(|run| {
-            let has_ended = run.remaining <= NO_WORK.max(now * f64::EPSILON);
+        active_jobs.retain(|active_job| {
+            let has_ended = active_job.remaining_work <= WORK_EPSILON.max(now * f64::EPSILON);
             if has_ended {
-                let Job { arrival, work, .. } = jobs[run.job];
-                let slowness = began_at_slowness[run.job].unwrap_or(1.0);
+                let Job { arrival, work, .. } = jobs[active_job.job_index];
+                let slowness = initial_slowness[active_job.job_index].unwrap_or(1.0);
                 let slowdown = (now - arrival) / (work * slowness);
                 slowdowns.push(slowdown.max(1.0));
             }
             !has_ended
         });
         // Slots of different speeds can reorder the running jobs.
-        active.sort_by(|a, b| a.remaining.total_cmp(&b.remaining));
-        while let Some(job) = jobs.get(next).filter(|job| job.arrival <= now) {
-            let shorter = active.partition_point(|other| other.remaining <= job.work);
-            let remaining = job.work;
-            active.insert(
-                shorter,
-                Active {
-                    job: next,
-                    remaining,
+        active_jobs.sort_by(|a, b| a.remaining_work.total_cmp(&b.remaining_work));
+        while let Some(job) = jobs.get(next_job).filter(|job| job.arrival <= now) {
+            let insert_index =
+                active_jobs.partition_point(|other| other.remaining_work <= job.work);
+            let remaining_work = job.work;
+            active_jobs.insert(
+                insert_index,
+                ActiveJob {
+                    job_index: next_job,
+                    remaining_work,
                 },
             );
-            next += 1;
+            next_job += 1;
         }
     }
 }
@@ -92,13 +96,13 @@ mod tests {
     }
 
     #[test]
-    fn jobs_that_find_a_free_slot_are_not_slowed_down() {
+    fn no_slowdown_while_slots_are_free() {
         let jobs = jobs([(0.0, 10.0), (5.0, 10.0), (20.0, 10.0)]);
         assert_eq!(simulate(&jobs, Pool::at_full_speed(2)), [1.0, 1.0, 1.0]);
     }
 
     #[test]
-    fn short_job_interrupts_a_long_one() {
+    fn short_job_preempts_long_job() {
         // The short job preempts the long job, which therefore takes 110 s instead of 100 s.
         let jobs = jobs([(0.0, 100.0), (50.0, 10.0)]);
         assert_eq!(simulate(&jobs, Pool::at_full_speed(1)), [1.0, 1.1]);
@@ -112,12 +116,12 @@ mod tests {
     }
 
     #[test]
-    fn slow_slot_runs_the_job_with_the_most_remaining_work() {
+    fn longest_job_gets_the_slow_slot() {
         let pool = Pool::at_full_speed(2)
-            .with_change(0.0, 5.0)
-            .with_change(10.0, 1.0);
+            .with_speed_change(0.0, 5.0)
+            .with_speed_change(10.0, 1.0);
         let jobs = jobs([(0.0, 20.0), (0.0, 10.0)]);
-        // The long job ends after 28 s, sooner than the 100 s that it takes on the slot where it began.
+        // The long job finishes after 28 s, although it would take 100 s at the speed at which it started.
         assert_eq!(simulate(&jobs, pool), [1.0, 1.0]);
     }
 }

@@ -1,8 +1,8 @@
 //! The jobs checker. It checks that every job ran exactly once and took at least its service time.
 //!
-//! At the end of a run, the workers report which jobs they executed. A killed worker forgets its jobs, so they do not
-//! count as lost. The timing checks use only what is certain: a job that takes 20 ms and completed after 25 ms must
-//! have been running from 5 ms to 20 ms.
+//! At the end of a run, the workers report which jobs they executed. A killed worker forgets which jobs it ran, so
+//! those jobs do not count as lost. The timing checks rely only on what is certain. For example, if a 20 ms job
+//! completes 25 ms after its arrival, it must have been running between 5 ms and 20 ms.
 
 mod central;
 mod evidence;
@@ -16,7 +16,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use self::evidence::{Faults, Job, Record};
+use self::evidence::{Faults, Job, JobLog};
 use self::pool::Pool;
 use self::slots::Execution;
 use super::arrivals::Capacity;
@@ -26,100 +26,105 @@ use crate::check::findings::Findings;
 use crate::edn::Value;
 use crate::history::{History, quantile};
 use crate::workload::Settings;
-use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
+use crate::workload::findings::{
+    AnomalyCatalog, Report, impl_analysis_from_report, optional_metric,
+};
 
 /// The width of the intervals over which the chart averages a worker's utilization.
-const CHART_STEP: Duration = Duration::from_millis(500);
+const CHART_BUCKET: Duration = Duration::from_millis(500);
 
-const MEANINGS: Meanings = Meanings::of("jobs");
+const CATALOG: AnomalyCatalog = AnomalyCatalog::for_workload("jobs");
 
 /// The result of the jobs checker.
 #[derive(Clone, Debug)]
 pub struct JobsAnalysis {
     report: Report,
-    /// The sorted slowdowns of all jobs. An unanswered job counts as completing at the end of the run.
+    /// The sorted slowdowns (latency divided by service time) of all jobs. An unanswered job counts as completing at
+    /// the end of the run.
     slowdowns: Vec<f64>,
     /// The sorted slowdowns of the answered jobs.
     answered_slowdowns: Vec<f64>,
     /// The number of jobs that were unanswered or refused.
-    unanswered: usize,
+    unanswered_count: usize,
     /// The sorted slowdowns under the ideal scheduler.
-    ideal: Vec<f64>,
+    ideal_slowdowns: Vec<f64>,
     /// The p99 slowdown under the best central non-preemptive scheduler.
-    central: Option<f64>,
+    central_p99: Option<f64>,
     /// The slot utilization of each worker.
-    used: BTreeMap<String, f64>,
+    utilization: BTreeMap<String, f64>,
 }
 
 /// Checks a history of the jobs workload.
 pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
-    let record = Record::of(history);
-    let faults = Faults::of(history);
+    let log = JobLog::from_history(history);
+    let faults = Faults::from_history(history);
     let capacities = capacities(settings);
-    let mut found = Findings::default();
-    found.add_malformed_replies(history);
-    evidence::lost(&mut found, &record, &faults);
-    evidence::repeated(&mut found, &record, &faults);
-    evidence::refused(&mut found, &record);
-    evidence::unanswered(&mut found, history);
-    let runs = record.jobs.values();
-    let runs: Vec<Execution<'_>> = runs
-        .filter_map(|job| Execution::of(job, &capacities))
+    let mut findings = Findings::default();
+    findings.add_malformed_replies(history);
+    evidence::report_lost_jobs(&mut findings, &log, &faults);
+    evidence::report_repeated_jobs(&mut findings, &log, &faults);
+    evidence::report_refused_but_executed_jobs(&mut findings, &log);
+    evidence::report_missing_final_reports(&mut findings, history);
+    let executions = log.jobs.values();
+    let executions: Vec<Execution<'_>> = executions
+        .filter_map(|job| Execution::from_job(job, &capacities))
         .collect();
-    slots::too_fast(&mut found, &runs);
-    let answered: Vec<&Job<'_>> = record
+    slots::report_capacity_violations(&mut findings, &executions);
+    let answered_jobs: Vec<&Job<'_>> = log
         .jobs
         .values()
         .filter(|job| job.worker().is_some())
         .collect();
-    let confirmed = answered.iter().any(|job| record.confirms(job));
-    let end = record.jobs.values().map(Job::end).max().unwrap_or_default();
-    let sorted = |jobs: &mut dyn Iterator<Item = &Job<'_>>| {
-        let slowdowns = jobs.filter_map(|job| slowdown(job, end, &capacities, &faults));
+    let any_job_confirmed = answered_jobs.iter().any(|job| log.is_confirmed(job));
+    let run_end = log.jobs.values().map(Job::end).max().unwrap_or_default();
+    let sorted_slowdowns = |jobs: &mut dyn Iterator<Item = &Job<'_>>| {
+        let slowdowns = jobs.filter_map(|job| slowdown(job, run_end, &capacities, &faults));
         let mut slowdowns: Vec<f64> = slowdowns.collect();
         slowdowns.sort_by(f64::total_cmp);
         slowdowns
     };
-    let slowdowns = sorted(&mut record.jobs.values());
-    let answered_slowdowns = sorted(&mut answered.iter().copied());
-    let untested = (!confirmed).then(|| {
+    let slowdowns = sorted_slowdowns(&mut log.jobs.values());
+    let answered_slowdowns = sorted_slowdowns(&mut answered_jobs.iter().copied());
+    let untested_reason = (!any_job_confirmed).then(|| {
         format!(
             "{} jobs were answered, but no worker confirmed running any of them, so \
              nothing was tested",
             answered_slowdowns.len()
         )
     });
-    let arrivals = pool::arrivals(&record, &capacities);
+    let arrivals = pool::arrivals(&log, &capacities);
     let pool = Pool::new(&capacities, &faults);
     let mut analysis = JobsAnalysis {
-        report: Report::new(&found, untested, charts(&runs, &slowdowns)),
-        central: central::slowdown_p99(&arrivals, &pool),
-        ideal: ideal::slowdowns(&arrivals, pool),
-        used: used(&runs, &capacities),
-        unanswered: record.jobs.len() - answered.len(),
+        report: Report::new(&findings, untested_reason, charts(&executions, &slowdowns)),
+        central_p99: central::slowdown_p99(&arrivals, &pool),
+        ideal_slowdowns: ideal::slowdowns(&arrivals, pool),
+        utilization: utilization(&executions, &capacities),
+        unanswered_count: log.jobs.len() - answered_jobs.len(),
         slowdowns,
         answered_slowdowns,
     };
-    let used = analysis.used.iter();
-    let used = used.map(|(node, used)| (Value::from(node.as_str()), Value::from(*used)));
-    analysis.report.extra_entries = vec![(Value::keyword("used"), Value::Map(used.collect()))];
-    let repeated = record
-        .executed
+    let utilization = analysis.utilization.iter();
+    let utilization = utilization
+        .map(|(node, utilization)| (Value::from(node.as_str()), Value::from(*utilization)));
+    analysis.report.extra_entries =
+        vec![(Value::keyword("used"), Value::Map(utilization.collect()))];
+    let repeated_count = log
+        .execution_counts
         .values()
         .filter(|workers| workers.values().sum::<u64>() > 1)
         .count();
-    analysis.report.figures = vec![
+    analysis.report.metrics = vec![
         Figure::new("jobs", analysis.slowdowns.len() as f64),
         Figure::new("unanswered", analysis.unanswered() as f64),
-        Figure::new("repeated-jobs", repeated as f64),
-        optional("slowdown-median", analysis.slowdown(0.5)),
-        optional("slowdown-p95", analysis.slowdown(0.95)),
-        optional("slowdown-p99", analysis.slowdown(0.99)),
-        optional("answered-slowdown-p99", analysis.answered_slowdown(0.99)),
-        optional("ideal-slowdown-p99", analysis.ideal_slowdown(0.99)),
-        optional("ratio-to-ideal", analysis.ratio_to_ideal()),
-        optional("central-slowdown-p99", analysis.central_slowdown()),
-        optional("ratio-to-central", analysis.ratio_to_central()),
+        Figure::new("repeated-jobs", repeated_count as f64),
+        optional_metric("slowdown-median", analysis.slowdown(0.5)),
+        optional_metric("slowdown-p95", analysis.slowdown(0.95)),
+        optional_metric("slowdown-p99", analysis.slowdown(0.99)),
+        optional_metric("answered-slowdown-p99", analysis.answered_slowdown(0.99)),
+        optional_metric("ideal-slowdown-p99", analysis.ideal_slowdown(0.99)),
+        optional_metric("ratio-to-ideal", analysis.ratio_to_ideal()),
+        optional_metric("central-slowdown-p99", analysis.central_slowdown()),
+        optional_metric("ratio-to-central", analysis.ratio_to_central()),
     ];
     analysis
 }
@@ -128,62 +133,72 @@ pub(super) fn check(history: &History, settings: &Settings) -> JobsAnalysis {
 fn capacities(settings: &Settings) -> BTreeMap<String, Capacity> {
     let nodes = settings.nodes.iter().enumerate();
     nodes
-        .map(|(number, node)| (node.clone(), Capacity::of_node(number, settings)))
+        .map(|(node_index, node)| (node.clone(), Capacity::of_node(node_index, settings)))
         .collect()
 }
 
-/// Returns a job's latency divided by its service time, at the speed of its worker when the job started. An unanswered
-/// job is treated as waiting until the end of the run, and its service time is taken at full speed. Returns `None` if
-/// the reply names an unknown worker or the job has no work.
+/// Returns a job's slowdown, which is its latency divided by its service time. The service time is based on the speed
+/// of the worker when the job started. An unanswered job is treated as waiting until the end of the run, and its
+/// service time is taken at full speed. Returns `None` if the reply names an unknown worker or the job has no work.
 fn slowdown(
     job: &Job<'_>,
-    end: Duration,
+    run_end: Duration,
     capacities: &BTreeMap<String, Capacity>,
     faults: &Faults,
 ) -> Option<f64> {
     let arrival = job.invocation.time;
-    let (service, answer) = match job.worker() {
+    let (service_time, completion_time) = match job.worker() {
         Some(worker) => {
             let full_speed = capacities.get(worker)?.service_time(job.units);
-            let slowness_factor = faults.slowness(worker, full_speed, arrival, job.end());
+            let slowness_factor = faults.slowness_at_start(worker, full_speed, arrival, job.end());
             (full_speed.mul_f64(slowness_factor), job.end())
         }
-        None => (capacities.values().next()?.service_time(job.units), end),
+        None => (capacities.values().next()?.service_time(job.units), run_end),
     };
-    let latency = answer.saturating_sub(arrival);
-    (!service.is_zero()).then(|| (latency.as_secs_f64() / service.as_secs_f64()).max(1.0))
+    let latency = completion_time.saturating_sub(arrival);
+    (!service_time.is_zero()).then(|| (latency.as_secs_f64() / service_time.as_secs_f64()).max(1.0))
 }
 
 /// Returns each worker's utilization: the work of its answered jobs as a fraction of its capacity during the run.
-fn used(runs: &[Execution<'_>], capacities: &BTreeMap<String, Capacity>) -> BTreeMap<String, f64> {
-    let end = runs.iter().map(|run| run.to).max().unwrap_or_default();
-    let unused = capacities.keys().map(|node| (node.clone(), 0.0));
-    let mut used: BTreeMap<String, f64> = unused.collect();
-    for run in runs {
-        let available = run.slots as f64 * end.as_secs_f64();
-        *used.entry(run.worker.to_owned()).or_default() += run.service.as_secs_f64() / available;
+fn utilization(
+    executions: &[Execution<'_>],
+    capacities: &BTreeMap<String, Capacity>,
+) -> BTreeMap<String, f64> {
+    let end = executions
+        .iter()
+        .map(|execution| execution.end)
+        .max()
+        .unwrap_or_default();
+    let zeros = capacities.keys().map(|node| (node.clone(), 0.0));
+    let mut utilization: BTreeMap<String, f64> = zeros.collect();
+    for execution in executions {
+        let capacity_secs = execution.slots as f64 * end.as_secs_f64();
+        *utilization.entry(execution.worker.to_owned()).or_default() +=
+            execution.service_time.as_secs_f64() / capacity_secs;
     }
-    used
+    utilization
 }
 
-fn charts(runs: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
-    let mut busy: BTreeMap<(&str, u64), BTreeMap<u128, f64>> = BTreeMap::new();
-    let step = CHART_STEP.as_millis();
-    for run in runs {
-        let begin = run.to.saturating_sub(run.service);
-        let (mut at, end) = (begin.as_millis(), run.to.as_millis());
-        while at < end {
-            let next = ((at / step + 1) * step).min(end);
-            let share = (next - at) as f64 / step as f64;
-            let steps = busy.entry((run.worker, run.slots)).or_default();
-            *steps.entry(at / step).or_default() += share;
-            at = next;
+fn charts(executions: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
+    let mut busy_slots: BTreeMap<(&str, u64), BTreeMap<u128, f64>> = BTreeMap::new();
+    let bucket_ms = CHART_BUCKET.as_millis();
+    for execution in executions {
+        let start = execution.end.saturating_sub(execution.service_time);
+        let (mut time_ms, end) = (start.as_millis(), execution.end.as_millis());
+        while time_ms < end {
+            let segment_end = ((time_ms / bucket_ms + 1) * bucket_ms).min(end);
+            let busy_fraction = (segment_end - time_ms) as f64 / bucket_ms as f64;
+            let buckets = busy_slots
+                .entry((execution.worker, execution.slots))
+                .or_default();
+            *buckets.entry(time_ms / bucket_ms).or_default() += busy_fraction;
+            time_ms = segment_end;
         }
     }
-    let series = busy.into_iter().map(|((worker, slots), steps)| {
-        let points = steps.into_iter().map(|(at, slots)| {
-            let at = CHART_STEP.saturating_mul(u32::try_from(at).unwrap_or(u32::MAX));
-            (at, slots)
+    let series = busy_slots.into_iter().map(|((worker, slots), buckets)| {
+        let points = buckets.into_iter().map(|(bucket, slots)| {
+            let time = CHART_BUCKET.saturating_mul(u32::try_from(bucket).unwrap_or(u32::MAX));
+            (time, slots)
         });
         Series {
             name: format!("{worker} ({slots} slots)"),
@@ -209,30 +224,31 @@ fn charts(runs: &[Execution<'_>], slowdowns: &[f64]) -> Vec<Chart> {
     ]
 }
 
-analysis_by_report!(JobsAnalysis, requires_complete_run: "no-final-answer");
+impl_analysis_from_report!(JobsAnalysis, requires_complete_run: "no-final-answer");
 
 impl JobsAnalysis {
-    /// Returns the quantile `share` of the slowdowns of all jobs.
-    pub fn slowdown(&self, share: f64) -> Option<f64> {
-        quantile(&self.slowdowns, share)
+    /// Returns the `q`-quantile of the slowdowns of all jobs.
+    pub fn slowdown(&self, q: f64) -> Option<f64> {
+        quantile(&self.slowdowns, q)
     }
 
-    /// Returns the quantile `share` of the slowdowns of the answered jobs.
+    /// Returns the `q`-quantile of the slowdowns of the answered jobs.
     ///
-    /// No policy can answer a job while its entry node is down. This metric excludes such jobs, but also the jobs that
-    /// a policy lost, so it is only meaningful together with [`unanswered`](JobsAnalysis::unanswered).
-    pub fn answered_slowdown(&self, share: f64) -> Option<f64> {
-        quantile(&self.answered_slowdowns, share)
+    /// No scheduling policy can answer a job while the node that received it is down. This metric excludes such jobs.
+    /// It also excludes jobs that the policy itself lost, so it is meaningful only together with
+    /// [`unanswered`](JobsAnalysis::unanswered).
+    pub fn answered_slowdown(&self, q: f64) -> Option<f64> {
+        quantile(&self.answered_slowdowns, q)
     }
 
-    /// Returns the quantile `share` of the slowdowns under the ideal scheduler.
-    pub fn ideal_slowdown(&self, share: f64) -> Option<f64> {
-        quantile(&self.ideal, share)
+    /// Returns the `q`-quantile of the slowdowns under the ideal scheduler.
+    pub fn ideal_slowdown(&self, q: f64) -> Option<f64> {
+        quantile(&self.ideal_slowdowns, q)
     }
 
     /// Returns the p99 slowdown under the best central non-preemptive scheduler.
     pub fn central_slowdown(&self) -> Option<f64> {
-        self.central
+        self.central_p99
     }
 
     /// Returns the p99 slowdown relative to the ideal scheduler.
@@ -247,11 +263,11 @@ impl JobsAnalysis {
 
     /// Returns the number of jobs that were unanswered or refused.
     pub fn unanswered(&self) -> usize {
-        self.unanswered
+        self.unanswered_count
     }
 
-    /// Returns the fraction of each worker's capacity that answered jobs used.
+    /// Returns each worker's utilization: the fraction of its capacity that was spent on answered jobs.
     pub fn used(&self) -> &BTreeMap<String, f64> {
-        &self.used
+        &self.utilization
     }
 }

@@ -1,11 +1,12 @@
-//! The input of the reference schedulers: the arriving jobs, and a pool of all slots with their speeds over time.
+//! The input of the simulated schedulers (modules `ideal` and `central`) that the nodes are compared with. It consists
+//! of the arriving jobs and a pool of the whole cluster's slots, whose speeds change over time.
 //!
 //! All times are in seconds since the start of the run. Work is measured as service time at full speed.
 
 use std::collections::BTreeMap;
 
 use super::super::arrivals::Capacity;
-use super::evidence::{Faults, Record};
+use super::evidence::{Faults, JobLog};
 
 /// An arriving job.
 #[derive(Clone, Copy, Debug)]
@@ -19,24 +20,24 @@ pub(super) struct Job {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slot {
     worker: usize,
-    /// The factor by which work takes longer than at full speed.
+    /// The service time on this slot, as a multiple of the service time at full speed.
     pub slowness: f64,
 }
 
 /// A change in a worker's speed.
 #[derive(Clone, Copy, Debug)]
-struct Change {
-    at: f64,
+struct SpeedChange {
+    time: f64,
     worker: usize,
     slowness: f64,
 }
 
-/// The slots and their speed changes. The reference schedulers ignore all other faults.
+/// The slots and their speed changes. The simulated schedulers ignore all other faults.
 #[derive(Clone, Debug)]
 pub(super) struct Pool {
     pub slots: Vec<Slot>,
-    /// In reverse order, so that the next change is last.
-    changes: Vec<Change>,
+    /// The pending changes in reverse chronological order, so that the next change is last.
+    changes: Vec<SpeedChange>,
 }
 
 impl Pool {
@@ -49,16 +50,16 @@ impl Pool {
             };
             (0..capacity.slots).map(move |_| slot)
         });
-        let changes = faults.speeds().filter_map(|(at, node, slowness)| {
+        let changes = faults.speed_changes().filter_map(|(time, node, slowness)| {
             let worker = capacities.keys().position(|name| name == node)?;
-            Some(Change {
-                at: at.as_secs_f64(),
+            Some(SpeedChange {
+                time: time.as_secs_f64(),
                 worker,
                 slowness,
             })
         });
-        let mut changes: Vec<Change> = changes.collect();
-        changes.sort_by(|a, b| b.at.total_cmp(&a.at));
+        let mut changes: Vec<SpeedChange> = changes.collect();
+        changes.sort_by(|a, b| b.time.total_cmp(&a.time));
         Pool {
             slots: slots.collect(),
             changes,
@@ -66,16 +67,16 @@ impl Pool {
     }
 
     /// Returns the time of the next speed change.
-    pub fn next_change(&self) -> Option<f64> {
-        self.changes.last().map(|change| change.at)
+    pub fn next_speed_change(&self) -> Option<f64> {
+        self.changes.last().map(|change| change.time)
     }
 
     /// Applies the speed changes that are due.
     pub fn advance_to(&mut self, now: f64) {
-        while let Some(change) = self.changes.pop_if(|change| change.at <= now) {
-            let changed = self.slots.iter_mut();
-            let changed = changed.filter(|slot| slot.worker == change.worker);
-            changed.for_each(|slot| slot.slowness = change.slowness);
+        while let Some(change) = self.changes.pop_if(|change| change.time <= now) {
+            let slots = self.slots.iter_mut();
+            let worker_slots = slots.filter(|slot| slot.worker == change.worker);
+            worker_slots.for_each(|slot| slot.slowness = change.slowness);
         }
     }
 
@@ -93,9 +94,9 @@ impl Pool {
 
     /// Schedules a speed change for the first slot. Calls must be in chronological order.
     #[cfg(test)]
-    pub fn with_change(mut self, at: f64, slowness: f64) -> Pool {
-        let change = Change {
-            at,
+    pub fn with_speed_change(mut self, time: f64, slowness: f64) -> Pool {
+        let change = SpeedChange {
+            time,
             worker: 0,
             slowness,
         };
@@ -106,9 +107,9 @@ impl Pool {
 
 /// Returns the jobs in arrival order. A job's work does not depend on its worker, because a unit takes the same time on
 /// all workers.
-pub(super) fn arrivals(record: &Record<'_>, capacities: &BTreeMap<String, Capacity>) -> Vec<Job> {
+pub(super) fn arrivals(log: &JobLog<'_>, capacities: &BTreeMap<String, Capacity>) -> Vec<Job> {
     let capacity = capacities.values().next();
-    let jobs = record.jobs.values().filter_map(|job| {
+    let jobs = log.jobs.values().filter_map(|job| {
         Some(Job {
             arrival: job.invocation.time.as_secs_f64(),
             work: capacity?.service_time(job.units).as_secs_f64(),
@@ -119,12 +120,12 @@ pub(super) fn arrivals(record: &Record<'_>, capacities: &BTreeMap<String, Capaci
     jobs.sort_by(|a, b| {
         (a.arrival, a.work)
             .partial_cmp(&(b.arrival, b.work))
-            .expect("finite")
+            .expect("times are finite")
     });
     jobs
 }
 
 /// Returns the time of the earliest event, if any.
-pub(super) fn first(events: impl IntoIterator<Item = Option<f64>>) -> Option<f64> {
+pub(super) fn earliest(events: impl IntoIterator<Item = Option<f64>>) -> Option<f64> {
     events.into_iter().flatten().min_by(f64::total_cmp)
 }

@@ -15,7 +15,10 @@ fn analyze(text: &str) -> JobsAnalysis {
 
 fn anomalies(text: &str) -> Vec<String> {
     let findings = analyze(text).findings();
-    findings.into_iter().map(|found| found.anomaly).collect()
+    findings
+        .into_iter()
+        .map(|finding| finding.anomaly)
+        .collect()
 }
 
 fn assert_valid(text: &str) {
@@ -23,16 +26,16 @@ fn assert_valid(text: &str) {
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:#?}");
 }
 
-/// Returns the entries of a job that arrives at `from` and completes at `to`, in milliseconds.
-fn job(process: u32, id: &str, units: u32, worker: &str, from: u32, to: u32) -> String {
+/// Returns the history entries for a job that arrives at `arrival_ms` and completes at `end_ms`.
+fn job(process: u32, id: &str, units: u32, worker: &str, arrival_ms: u32, end_ms: u32) -> String {
     let fields = format!(":job \"{id}\" :units {units} :node \"n0\"");
     format!(
-        "{process} invoke job {{{fields}}} :time {from}000000\n\
-         {process} ok job {{{fields} :worker \"{worker}\"}} :time {to}000000\n"
+        "{process} invoke job {{{fields}}} :time {arrival_ms}000000\n\
+         {process} ok job {{{fields} :worker \"{worker}\"}} :time {end_ms}000000\n"
     )
 }
 
-/// Returns the entries of a node's final report of its executed jobs.
+/// Returns the history entries for a node's final report, which lists the jobs that the node executed.
 fn final_report(node: &str, jobs: &str) -> String {
     let process = &node[1..];
     format!(
@@ -43,43 +46,47 @@ fn final_report(node: &str, jobs: &str) -> String {
 
 #[test]
 fn acknowledged_job_must_have_been_executed() {
-    let run = job(0, "j1", 2, "n1", 0, 12);
-    assert_valid(&(run.clone() + &final_report("n1", "[\"j1\" 1]")));
+    let entries = job(0, "j1", 2, "n1", 0, 12);
+    assert_valid(&(entries.clone() + &final_report("n1", "[\"j1\" 1]")));
     assert_eq!(
-        anomalies(&(run.clone() + &final_report("n1", ""))),
+        anomalies(&(entries.clone() + &final_report("n1", ""))),
         ["lost"]
     );
     // A job does not count as lost if its worker sent no final report.
     let other_job = job(1, "j2", 2, "n2", 20, 32);
-    let silent = run.clone() + &other_job + &final_report("n2", "[\"j2\" 1]");
-    assert_valid(&silent);
+    let without_n1_report = entries.clone() + &other_job + &final_report("n2", "[\"j2\" 1]");
+    assert_valid(&without_n1_report);
     // A killed worker forgets which jobs it ran.
     let kill = "nemesis info kill :one :time 20000000\n\
                 nemesis info kill {\"n1\" :killed} :time 20000000\n";
     assert_valid(
-        &(run + kill + &other_job + &final_report("n1", "") + &final_report("n2", "[\"j2\" 1]")),
+        &(entries
+            + kill
+            + &other_job
+            + &final_report("n1", "")
+            + &final_report("n2", "[\"j2\" 1]")),
     );
 }
 
 #[test]
-fn jobs_that_no_worker_confirms_leave_the_run_undecided() {
-    let run = job(0, "j1", 2, "n1", 0, 12);
-    let analysis = analyze(&run);
+fn verdict_is_unknown_without_confirmed_jobs() {
+    let entries = job(0, "j1", 2, "n1", 0, 12);
+    let analysis = analyze(&entries);
     assert_eq!(analysis.verdict(), Verdict::Unknown);
     let text = analysis.explanation().unwrap();
     assert!(text.starts_with("1 jobs were answered"), "{text}");
-    assert_valid(&(run + &final_report("n1", "[\"j1\" 1]")));
+    assert_valid(&(entries + &final_report("n1", "[\"j1\" 1]")));
 }
 
 #[test]
-fn named_worker_must_be_the_one_that_ran_the_job() {
-    let run = job(0, "j1", 2, "n1", 0, 12);
+fn reply_must_name_the_actual_worker() {
+    let entries = job(0, "j1", 2, "n1", 0, 12);
     let final_reports = final_report("n1", "") + &final_report("n2", "[\"j1\" 1]");
-    assert_eq!(anomalies(&(run + &final_reports)), ["wrong-worker"]);
+    assert_eq!(anomalies(&(entries + &final_reports)), ["wrong-worker"]);
 }
 
 #[test]
-fn job_faster_than_its_service_time_is_too_fast() {
+fn latency_below_service_time_is_an_anomaly() {
     let final_reports = final_report("n1", "[\"j1\" 1]");
     assert_valid(&(job(0, "j1", 4, "n1", 0, 20) + &final_reports));
     assert_eq!(
@@ -102,8 +109,8 @@ fn worker_with_one_slot_runs_one_job_at_a_time() {
 }
 
 #[test]
-fn more_work_than_fits_into_an_interval_is_too_fast() {
-    // Ten jobs of 100 ms within 500 ms. No two of them provably overlap.
+fn work_above_window_capacity_is_an_anomaly() {
+    // Ten 100 ms jobs complete within 500 ms, but no particular pair provably overlaps.
     let jobs = |end| -> String {
         (0..10)
             .map(|i| job(i, &format!("j{i}"), 20, "n1", 1, end))
@@ -116,12 +123,12 @@ fn more_work_than_fits_into_an_interval_is_too_fast() {
 }
 
 #[test]
-fn job_runs_once_unless_a_fault_hit_its_worker() {
-    let run = job(0, "j1", 2, "n1", 0, 12);
+fn repeated_execution_is_allowed_only_under_faults() {
+    let entries = job(0, "j1", 2, "n1", 0, 12);
     let final_reports = final_report("n1", "[\"j1\" 1]") + &final_report("n2", "[\"j1\" 1]");
-    assert_eq!(anomalies(&(run.clone() + &final_reports)), ["repeated"]);
+    assert_eq!(anomalies(&(entries.clone() + &final_reports)), ["repeated"]);
     assert_eq!(
-        anomalies(&(run.clone() + &final_report("n1", "[\"j1\" 2]"))),
+        anomalies(&(entries.clone() + &final_report("n1", "[\"j1\" 2]"))),
         ["repeated"]
     );
     let pause = |node: &str| {
@@ -130,101 +137,112 @@ fn job_runs_once_unless_a_fault_hit_its_worker() {
              nemesis info pause {{\"{node}\" :paused}} :time 1000000\n"
         )
     };
-    assert_valid(&(pause("n2") + &run + &final_reports));
-    let cut = "nemesis info start-partition :one-way :time 1000000\n\
+    assert_valid(&(pause("n2") + &entries + &final_reports));
+    let partition = "nemesis info start-partition :one-way :time 1000000\n\
                nemesis info start-partition [:isolated {\"n0\" #{\"n2\"}}] :time 1000000\n";
-    assert_valid(&(cut.to_owned() + &run + &final_reports));
+    assert_valid(&(partition.to_owned() + &entries + &final_reports));
     assert_eq!(
-        anomalies(&(pause("n0") + &run + &final_reports)),
+        anomalies(&(pause("n0") + &entries + &final_reports)),
         ["repeated"]
     );
     // One of two overlapping partitions ends. The remaining partition may be the one that affects the worker.
-    let healed = "nemesis info stop-partition nil :time 2000000\n\
+    let heal = "nemesis info stop-partition nil :time 2000000\n\
                   nemesis info stop-partition :network-healed :time 2000000\n";
-    let run = job(0, "j1", 2, "n1", 10, 22);
-    assert_valid(&(cut.repeat(2) + healed + &run + &final_reports));
-    let both_ended = cut.repeat(2) + &healed.repeat(2);
+    let entries = job(0, "j1", 2, "n1", 10, 22);
+    assert_valid(&(partition.repeat(2) + heal + &entries + &final_reports));
+    let both_healed = partition.repeat(2) + &heal.repeat(2);
     assert_eq!(
-        anomalies(&(both_ended + &run + &final_reports)),
+        anomalies(&(both_healed + &entries + &final_reports)),
         ["repeated"]
     );
-    // A delayed message may arrive after the end of the fault.
+    // A delayed message may arrive after the fault has ended.
     let delays = "nemesis info start-delays 0.1 :time 0\n\
                   nemesis info start-delays :done :time 0\n\
                   nemesis info stop-delays nil :time 5000000\n\
                   nemesis info stop-delays :done :time 5000000\n";
-    assert_valid(&(delays.to_owned() + &run + &final_reports));
-    let late = job(0, "j1", 2, "n1", 2_010, 2_022);
-    let found = anomalies(&(delays.to_owned() + &late + &final_reports));
-    assert_eq!(found, ["repeated"]);
+    assert_valid(&(delays.to_owned() + &entries + &final_reports));
+    let late_job = job(0, "j1", 2, "n1", 2_010, 2_022);
+    let actual = anomalies(&(delays.to_owned() + &late_job + &final_reports));
+    assert_eq!(actual, ["repeated"]);
 }
 
 #[test]
-fn refused_job_does_not_run() {
-    let refused = "0 invoke job {:job \"j1\" :units 2 :node \"n0\"}\n\
+fn refused_job_must_not_run() {
+    let refused_job = "0 invoke job {:job \"j1\" :units 2 :node \"n0\"}\n\
                    0 fail job {:job \"j1\" :units 2 :node \"n0\"} :error [:temporarily-unavailable \"\"]\n";
-    let other = job(0, "j2", 2, "n1", 30, 42);
+    let other_job = job(0, "j2", 2, "n1", 30, 42);
     let final_reports = |jobs| final_report("n1", jobs);
-    assert_valid(&(refused.to_owned() + &other + &final_reports("[\"j2\" 1]")));
-    let found = anomalies(&(refused.to_owned() + &other + &final_reports("[\"j1\" 1] [\"j2\" 1]")));
-    assert_eq!(found, ["refused-but-run"]);
+    assert_valid(&(refused_job.to_owned() + &other_job + &final_reports("[\"j2\" 1]")));
+    let actual =
+        anomalies(&(refused_job.to_owned() + &other_job + &final_reports("[\"j1\" 1] [\"j2\" 1]")));
+    assert_eq!(actual, ["refused-but-run"]);
 }
 
 #[test]
 fn missing_final_report_is_an_anomaly() {
-    let silent = "1 invoke executed {:node \"n1\"} :final? true\n\
+    let timed_out_report = "1 invoke executed {:node \"n1\"} :final? true\n\
                   1 fail executed {:node \"n1\"} :final? true :error :net-timeout\n";
-    let run = job(0, "j1", 2, "n1", 0, 12);
-    assert_eq!(anomalies(&(run + silent)), ["no-final-answer"]);
+    let entries = job(0, "j1", 2, "n1", 0, 12);
+    assert_eq!(
+        anomalies(&(entries + timed_out_report)),
+        ["no-final-answer"]
+    );
 }
 
 #[test]
-fn slowdown_is_measured_at_the_speed_that_the_worker_had() {
-    let run = job(0, "j1", 4, "n1", 0, 40) + &final_report("n1", "[\"j1\" 1]");
-    assert_eq!(analyze(&run).slowdown(0.5), Some(2.0));
-    let slow = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
-    let run = job(0, "j1", 4, "n1", 0, 200) + &final_report("n1", "[\"j1\" 1]");
-    assert_eq!(analyze(&(slow.to_owned() + &run)).slowdown(0.5), Some(2.0));
+fn slowdown_accounts_for_worker_speed() {
+    let entries = job(0, "j1", 4, "n1", 0, 40) + &final_report("n1", "[\"j1\" 1]");
+    assert_eq!(analyze(&entries).slowdown(0.5), Some(2.0));
+    let slow_fault = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
+    let entries = job(0, "j1", 4, "n1", 0, 200) + &final_report("n1", "[\"j1\" 1]");
+    assert_eq!(
+        analyze(&(slow_fault.to_owned() + &entries)).slowdown(0.5),
+        Some(2.0)
+    );
 }
 
 #[test]
-fn job_that_began_slowly_and_ended_after_the_recovery_is_measured_at_the_slow_speed() {
-    let slow = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
+fn slowdown_uses_worker_speed_at_job_start() {
+    let slow_fault = "nemesis info slow :one :time 0\nnemesis info slow {\"n1\" 5} :time 0\n";
     let recovery = "nemesis info recover-speed :all :time 150000000\n\
                     nemesis info recover-speed {\"n1\" 1} :time 150000000\n";
     let final_reports = final_report("n1", "[\"j1\" 1]");
     // The job holds its slot for 100 ms, from 100 to 200 ms.
-    let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &final_reports;
-    assert_eq!(analyze(&run).slowdown(0.5), Some(2.0));
+    let entries =
+        slow_fault.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &final_reports;
+    assert_eq!(analyze(&entries).slowdown(0.5), Some(2.0));
     // This job ends too late to have started before the recovery.
-    let run = slow.to_owned() + &job(0, "j1", 4, "n1", 0, 260) + recovery + &final_reports;
-    assert_eq!(analyze(&run).slowdown(0.5), Some(13.0));
+    let entries =
+        slow_fault.to_owned() + &job(0, "j1", 4, "n1", 0, 260) + recovery + &final_reports;
+    assert_eq!(analyze(&entries).slowdown(0.5), Some(13.0));
 }
 
 #[test]
-fn job_without_an_answer_has_waited_until_the_end_of_the_run() {
-    let lost = "0 invoke job {:job \"j1\" :units 2 :node \"n0\"} :time 0\n\
+fn unanswered_job_counts_as_waiting_until_run_ends() {
+    let unanswered_job = "0 invoke job {:job \"j1\" :units 2 :node \"n0\"} :time 0\n\
                 0 info job {:job \"j1\" :units 2 :node \"n0\"} :time 1000000\n";
-    let other = job(1, "j2", 2, "n1", 400, 410) + &final_report("n1", "[\"j2\" 1]");
-    let analysis = analyze(&(lost.to_owned() + &other));
+    let other_job = job(1, "j2", 2, "n1", 400, 410) + &final_report("n1", "[\"j2\" 1]");
+    let analysis = analyze(&(unanswered_job.to_owned() + &other_job));
     assert_eq!(analysis.unanswered(), 1);
     assert_eq!(analysis.slowdowns, [1.0, 41.0]);
 }
 
 #[test]
-fn job_that_is_sent_again_may_be_answered_at_once() {
-    let twice = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j1", 2, "n1", 20, 21);
-    assert_valid(&(twice + &final_report("n1", "[\"j1\" 1]")));
+fn retried_job_may_be_answered_immediately() {
+    let original_and_retry = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j1", 2, "n1", 20, 21);
+    assert_valid(&(original_and_retry + &final_report("n1", "[\"j1\" 1]")));
 }
 
 #[test]
-fn job_that_was_refused_may_run_when_it_is_sent_again() {
-    let refused = job(0, "j1", 2, "n1", 0, 1).replace(" ok ", " fail ");
-    assert_valid(&(refused + &job(0, "j1", 2, "n1", 20, 32) + &final_report("n1", "[\"j1\" 1]")));
+fn refused_job_may_run_on_retry() {
+    let refused_job = job(0, "j1", 2, "n1", 0, 1).replace(" ok ", " fail ");
+    assert_valid(
+        &(refused_job + &job(0, "j1", 2, "n1", 20, 32) + &final_report("n1", "[\"j1\" 1]")),
+    );
 }
 
 #[test]
-fn job_without_work_has_no_slowdown() {
+fn zero_size_job_has_no_slowdown() {
     let jobs = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j2", 0, "n1", 20, 21);
     let analysis = analyze(&(jobs + &final_report("n1", "[\"j1\" 1 \"j2\" 1]")));
     let results = analysis.to_edn().to_string();

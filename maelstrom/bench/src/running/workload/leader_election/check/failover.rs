@@ -8,16 +8,17 @@ use crate::history::History;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// Returns the sorted failover times, each from a fault that affected the leader to the first claim of another tenure.
+/// Returns the failover times, sorted. A failover starts with a fault that affects the leader. It ends at the first
+/// *claim* (a reply in which a node reports itself as the leader) with a different leader or term.
 ///
-/// If several faults precede the same claim, only the first counts. There is no failover if the leader survives, that
-/// is, if it claims leadership again after the fault has ended and before another tenure is claimed.
-pub(super) fn times(
+/// If several faults precede the same claim, only the first fault counts. There is no failover if the leader survives
+/// the fault, that is, if it claims the same term again after the fault has ended and before any different claim.
+pub(super) fn failover_times(
     history: &History,
     replies: &[Reply<'_>],
     settings: &Settings,
 ) -> Vec<Duration> {
-    // Ignore final claims, because the recovery pause before the final phase would inflate the failover time.
+    // Ignore claims in the final phase, because the recovery pause before that phase would inflate the failover time.
     let claims = replies.iter().filter(|reply| reply.is_claim());
     let mut claims: Vec<&Reply<'_>> = claims
         .filter(|claim| !claim.invocation.is_final())
@@ -27,28 +28,29 @@ pub(super) fn times(
     faults.sort_by_key(|fault| fault.index);
     let mut failovers: BTreeMap<usize, Duration> = BTreeMap::new();
     for fault in &faults {
-        let affected_nodes = nodes_hit(fault, settings.nodes.len());
-        let (earlier, later) =
+        let affected_nodes = nodes_affected_by(fault, settings.nodes.len());
+        let (earlier_claims, later_claims) =
             claims.split_at(claims.partition_point(|claim| claim.completion.index < fault.index));
-        let Some(leader) = earlier
+        let Some(last_claim) = earlier_claims
             .last()
             .filter(|claim| affected_nodes.contains(&claim.leader))
         else {
             continue;
         };
-        let is_same =
-            |claim: &&Reply<'_>| (claim.leader, claim.term) == (leader.leader, leader.term);
-        let Some(next) = later.iter().position(|claim| !is_same(claim)) else {
+        let is_same_tenure =
+            |claim: &&Reply<'_>| (claim.leader, claim.term) == (last_claim.leader, last_claim.term);
+        let Some(successor_index) = later_claims.iter().position(|claim| !is_same_tenure(claim))
+        else {
             continue;
         };
-        let end = fault.repair.unwrap_or(usize::MAX);
-        let has_survived = later[..next]
+        let fault_end_index = fault.repair.unwrap_or(usize::MAX);
+        let has_survived = later_claims[..successor_index]
             .iter()
-            .any(|claim| claim.invocation.index > end);
+            .any(|claim| claim.invocation.index > fault_end_index);
         if !has_survived {
-            let next = later[next].completion;
-            let time = next.time.saturating_sub(fault.from);
-            failovers.entry(next.index).or_insert(time);
+            let completion = later_claims[successor_index].completion;
+            let time = completion.time.saturating_sub(fault.from);
+            failovers.entry(completion.index).or_insert(time);
         }
     }
     let mut times: Vec<Duration> = failovers.into_values().collect();
@@ -56,15 +58,15 @@ pub(super) fn times(
     times
 }
 
-/// Returns the nodes that a fault stops or cuts off from a majority of the `count` nodes.
-fn nodes_hit(fault: &FaultInterval, count: usize) -> Vec<&str> {
-    let cut_off = fault
+/// Returns the nodes that a fault kills, pauses, or cuts off from a majority of the cluster.
+fn nodes_affected_by(fault: &FaultInterval, node_count: usize) -> Vec<&str> {
+    let isolated_nodes = fault
         .blocked
         .iter()
-        .filter(|(_, blocked_senders)| 2 * blocked_senders.len() >= count);
-    let cut_off = cut_off.map(|(node, _)| node.as_str());
+        .filter(|(_, blocked_senders)| 2 * blocked_senders.len() >= node_count);
+    let isolated_nodes = isolated_nodes.map(|(node, _)| node.as_str());
     match &*fault.name {
         "kill" | "pause" => fault.nodes.iter().map(String::as_str).collect(),
-        _ => cut_off.collect(),
+        _ => isolated_nodes.collect(),
     }
 }

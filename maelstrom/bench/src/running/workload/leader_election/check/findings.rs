@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{MEANINGS, Reply, Tenure, ms, tenures};
+use super::{CATALOG, Reply, Tenure, as_millis_f64, tenures};
 use crate::check::findings::{Example, Findings, place};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::findings::example_at;
 
-pub(super) fn two_leaders_in_a_term(findings: &mut Findings, replies: &[Reply<'_>]) {
+/// Reports every term for which the replies name more than one leader.
+pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &[Reply<'_>]) {
     let mut leaders: BTreeMap<&Value, BTreeMap<&str, &Reply<'_>>> = BTreeMap::new();
     for reply in replies {
         let leaders = leaders.entry(reply.term).or_default();
@@ -27,58 +28,68 @@ pub(super) fn two_leaders_in_a_term(findings: &mut Findings, replies: &[Reply<'_
             operations.collect::<Vec<_>>(),
         )
     });
-    MEANINGS.add(findings, "two-leaders-in-a-term", examples.collect());
+    CATALOG.report(findings, "two-leaders-in-a-term", examples.collect());
 }
 
-pub(super) fn split_brain(findings: &mut Findings, tenures: &[Tenure], history: &History) {
+/// Reports every pair of nodes that must have been the leader at the same time.
+pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], history: &History) {
     let mut examples = Vec::new();
     for (i, a) in tenures.iter().enumerate() {
         for b in &tenures[i + 1..] {
-            let Some((from, to)) = tenures::overlap(a, b) else {
+            let Some((start, end)) = tenures::overlap(a, b) else {
                 continue;
             };
-            let tenure = |tenure: &Tenure| {
-                let claim = |index: usize| history.get(index).map(place).unwrap_or_default();
-                let (first, last) = (claim(tenure.first_claim), claim(tenure.last_claim));
+            let describe_tenure = |tenure: &Tenure| {
+                let locate_claim = |index: usize| history.get(index).map(place).unwrap_or_default();
+                let (first, last) = (
+                    locate_claim(tenure.first_claim),
+                    locate_claim(tenure.last_claim),
+                );
                 let Tenure { leader, term, .. } = tenure;
                 format!(
                     "{leader} (term {term}) claimed to lead first by {first} and last by {last}"
                 )
             };
-            let (length, from, to) = (ms(to - from), from.as_secs_f64(), to.as_secs_f64());
+            let (duration_ms, start, end) = (
+                as_millis_f64(end - start),
+                start.as_secs_f64(),
+                end.as_secs_f64(),
+            );
             let text = format!(
-                "both led for at least {length:.0} ms, from {from:.3} s to {to:.3} s: {}; {}",
-                tenure(a),
-                tenure(b)
+                "both led for at least {duration_ms:.0} ms, from {start:.3} s to {end:.3} s: {}; {}",
+                describe_tenure(a),
+                describe_tenure(b)
             );
             let operations = [a, b].map(|tenure| [tenure.first_claim, tenure.last_claim]);
             examples.push(Example::new(text, operations.concat()));
         }
     }
-    MEANINGS.add(findings, "split-brain", examples);
+    CATALOG.report(findings, "split-brain", examples);
 }
 
-pub(super) fn terms_that_went_back(findings: &mut Findings, replies: &[Reply<'_>]) {
+/// Reports every reply whose term is lower than the term in an earlier reply from the same node.
+pub(super) fn report_decreasing_terms(findings: &mut Findings, replies: &[Reply<'_>]) {
     let mut by_node: BTreeMap<&str, Vec<&Reply<'_>>> = BTreeMap::new();
     for reply in replies {
         by_node.entry(reply.node).or_default().push(reply);
     }
     let mut examples = Vec::new();
-    for (node, mut completed) in by_node {
-        let by_invocation = completed.clone();
-        completed.sort_by_key(|reply| reply.completion.index);
-        let mut completed = completed.into_iter().peekable();
-        let mut highest: Option<&Reply<'_>> = None;
-        // The replies are in invocation order, so `highest` covers every reply that completed earlier.
+    for (node, mut by_completion) in by_node {
+        let by_invocation = by_completion.clone();
+        by_completion.sort_by_key(|reply| reply.completion.index);
+        let mut by_completion = by_completion.into_iter().peekable();
+        let mut highest_term_reply: Option<&Reply<'_>> = None;
+        // This loop visits the replies in invocation order. `highest_term_reply` is the reply with the highest term
+        // among all replies that completed before the current query was invoked.
         for reply in by_invocation {
-            while let Some(earlier) =
-                completed.next_if(|done| done.completion.index < reply.invocation.index)
+            while let Some(earlier) = by_completion
+                .next_if(|candidate| candidate.completion.index < reply.invocation.index)
             {
-                if highest.is_none_or(|highest| highest.term < earlier.term) {
-                    highest = Some(earlier);
+                if highest_term_reply.is_none_or(|current| current.term < earlier.term) {
+                    highest_term_reply = Some(earlier);
                 }
             }
-            if let Some(earlier) = highest.filter(|earlier| earlier.term > reply.term) {
+            if let Some(earlier) = highest_term_reply.filter(|earlier| earlier.term > reply.term) {
                 let text = format!(
                     "{node} answered with term {} ({}), and later with term {} ({})",
                     earlier.term,
@@ -91,11 +102,15 @@ pub(super) fn terms_that_went_back(findings: &mut Findings, replies: &[Reply<'_>
             }
         }
     }
-    MEANINGS.add(findings, "term-went-back", examples);
+    CATALOG.report(findings, "term-went-back", examples);
 }
 
-/// Checks the final queries: every node must name the same leader, including the leader itself.
-pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: &[Reply<'_>]) {
+/// Checks the final queries: all nodes, including the leader itself, must report the same leader.
+pub(super) fn report_final_disagreement(
+    findings: &mut Findings,
+    history: &History,
+    replies: &[Reply<'_>],
+) {
     let final_queries: Vec<&Operation> = history
         .clients()
         .filter(|op| op.kind == Kind::Invoke && op.is_final())
@@ -103,16 +118,16 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
     if final_queries.is_empty() {
         return;
     }
-    let mut answers: BTreeMap<&str, &Reply<'_>> = BTreeMap::new();
+    let mut final_replies: BTreeMap<&str, &Reply<'_>> = BTreeMap::new();
     for reply in replies.iter().filter(|reply| reply.invocation.is_final()) {
-        answers.insert(reply.node, reply);
+        final_replies.insert(reply.node, reply);
     }
     let mut examples = Vec::new();
     for op in &final_queries {
         let node = op.value.as_str().unwrap_or_default();
-        if !answers.contains_key(node) {
-            let end = history.completion(op);
-            let error = end.and_then(|end| end.error.as_deref());
+        if !final_replies.contains_key(node) {
+            let completion = history.completion(op);
+            let error = completion.and_then(|completion| completion.error.as_deref());
             let error = error.map_or("no answer".to_owned(), Value::words);
             examples.push(example_at(
                 op,
@@ -121,21 +136,21 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
         }
     }
     let mut by_leader: BTreeMap<&str, Vec<&Reply<'_>>> = BTreeMap::new();
-    for reply in answers.values() {
+    for reply in final_replies.values() {
         by_leader.entry(reply.leader).or_default().push(reply);
     }
     if by_leader.len() > 1 {
-        let votes = by_leader.iter().map(|(leader, replies)| {
+        let descriptions = by_leader.iter().map(|(leader, replies)| {
             let nodes: Vec<&str> = replies.iter().map(|reply| reply.node).collect();
             format!("{} named {leader}", nodes.join(", "))
         });
-        let operations = answers.values().map(|reply| reply.completion.index);
-        let text = votes.collect::<Vec<_>>().join("; ");
+        let operations = final_replies.values().map(|reply| reply.completion.index);
+        let text = descriptions.collect::<Vec<_>>().join("; ");
         examples.push(Example::new(text, operations.collect::<Vec<_>>()));
     }
     for (leader, replies) in &by_leader {
-        let denial = answers.get(leader).filter(|reply| !reply.is_claim());
-        if let Some(reply) = denial.filter(|_| by_leader.len() == 1) {
+        let dissenting_reply = final_replies.get(leader).filter(|reply| !reply.is_claim());
+        if let Some(reply) = dissenting_reply.filter(|_| by_leader.len() == 1) {
             let text = format!(
                 "{} named {leader}, but {leader} named {} ({})",
                 replies[0].node,
@@ -148,5 +163,5 @@ pub(super) fn disagreement(findings: &mut Findings, history: &History, replies: 
             ));
         }
     }
-    MEANINGS.add(findings, "no-agreement", examples);
+    CATALOG.report(findings, "no-agreement", examples);
 }

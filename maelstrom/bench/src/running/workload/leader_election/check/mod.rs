@@ -1,8 +1,9 @@
 //! The leader-election checker.
 //!
-//! The checker sees only replies, and concludes only what they prove. A tenure must have lasted from the completion of
-//! its first claim to the invocation of its last claim. If these intervals overlap for two different nodes, the run has
-//! split brain.
+//! The checker sees only the nodes' replies, and reports only what those replies prove. A *claim* is a reply in which a
+//! node reports itself as the leader, and a *tenure* is one node's leadership in one term. A tenure must have lasted
+//! from the completion of its first claim to the invocation of its last claim. If these intervals overlap for two
+//! different nodes, the run has split brain.
 
 mod failover;
 mod findings;
@@ -19,11 +20,13 @@ use crate::check::{Figure, Flaw};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::Settings;
-use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
+use crate::workload::findings::{
+    AnomalyCatalog, Report, impl_analysis_from_report, optional_metric,
+};
 
 pub use tenures::Tenure;
 
-const MEANINGS: Meanings = Meanings::of("leader-election");
+const CATALOG: AnomalyCatalog = AnomalyCatalog::for_workload("leader-election");
 
 /// A reply to a `leader` query.
 #[derive(Clone, Debug)]
@@ -47,52 +50,52 @@ impl Reply<'_> {
 pub struct LeaderElectionAnalysis {
     report: Report,
     tenures: Vec<Tenure>,
-    split_brain: Duration,
-    leaderless: Duration,
+    split_brain_time: Duration,
+    leaderless_time: Duration,
     failovers: Vec<Duration>,
 }
 
 /// Checks a history of the leader-election workload.
 pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAnalysis {
-    let replies: Vec<Reply<'_>> = history.pairs().filter_map(reply).collect();
-    let tenures = tenures::of(&replies);
-    let split_brain = tenures::time_with_two_leaders(&tenures);
+    let replies: Vec<Reply<'_>> = history.pairs().filter_map(parse_reply).collect();
+    let tenures = tenures::from_replies(&replies);
+    let split_brain_time = tenures::time_with_two_leaders(&tenures);
     let allows_split_brain: bool = settings.options.get("allow-split-brain");
-    let mut found = Findings::default();
-    found.add_malformed_replies(history);
-    findings::two_leaders_in_a_term(&mut found, &replies);
+    let mut findings = Findings::default();
+    findings.add_malformed_replies(history);
+    findings::report_two_leaders_in_one_term(&mut findings, &replies);
     if !allows_split_brain {
-        findings::split_brain(&mut found, &tenures, history);
+        findings::report_split_brain(&mut findings, &tenures, history);
     }
-    findings::terms_that_went_back(&mut found, &replies);
-    findings::disagreement(&mut found, history, &replies);
+    findings::report_decreasing_terms(&mut findings, &replies);
+    findings::report_final_disagreement(&mut findings, history, &replies);
     // A history without any leader does not test for split brain.
-    let untested = "no node ever reported itself as the leader, so nothing was tested";
-    let untested = tenures.is_empty().then(|| untested.to_owned());
+    let untested_reason = "no node ever reported itself as the leader, so nothing was tested";
+    let untested_reason = tenures.is_empty().then(|| untested_reason.to_owned());
     let mut analysis = LeaderElectionAnalysis {
-        report: Report::new(&found, untested, vec![chart(&tenures)]),
-        split_brain,
-        leaderless: tenures::time_without_leader(&tenures, history),
-        failovers: failover::times(history, &replies, settings),
+        report: Report::new(&findings, untested_reason, vec![chart(&tenures)]),
+        split_brain_time,
+        leaderless_time: tenures::time_without_leader(&tenures, history),
+        failovers: failover::failover_times(history, &replies, settings),
         tenures,
     };
-    for found in &mut analysis.report.contradictions {
-        if ["two-leaders-in-a-term", "split-brain"].contains(&&*found.anomaly) {
-            found.flaw = Flaw::TwoLeaders;
+    for contradiction in &mut analysis.report.contradictions {
+        if ["two-leaders-in-a-term", "split-brain"].contains(&&*contradiction.anomaly) {
+            contradiction.flaw = Flaw::TwoLeaders;
         }
     }
-    analysis.report.figures = vec![
-        Figure::new("split-brain-ms", ms(split_brain)),
-        Figure::new("leaderless-ms", ms(analysis.leaderless())),
+    analysis.report.metrics = vec![
+        Figure::new("split-brain-ms", as_millis_f64(split_brain_time)),
+        Figure::new("leaderless-ms", as_millis_f64(analysis.leaderless())),
         Figure::new("tenures", analysis.tenures().len() as f64),
         Figure::new("failovers", analysis.failovers().len() as f64),
-        optional("failover-median-ms", analysis.failover(0.5)),
-        optional("failover-max-ms", analysis.failover(1.0)),
+        optional_metric("failover-median-ms", analysis.failover_quantile_ms(0.5)),
+        optional_metric("failover-max-ms", analysis.failover_quantile_ms(1.0)),
     ];
     analysis
 }
 
-fn reply<'a>(
+fn parse_reply<'a>(
     (invocation, completion): (&'a Operation, Option<&'a Operation>),
 ) -> Option<Reply<'a>> {
     let completion = completion.filter(|completion| completion.kind == Kind::Ok)?;
@@ -106,7 +109,7 @@ fn reply<'a>(
     })
 }
 
-analysis_by_report!(LeaderElectionAnalysis, requires_complete_run: "no-agreement");
+impl_analysis_from_report!(LeaderElectionAnalysis, requires_complete_run: "no-agreement");
 
 impl LeaderElectionAnalysis {
     /// Returns the tenures in the order of their first claims.
@@ -116,12 +119,12 @@ impl LeaderElectionAnalysis {
 
     /// Returns the total time during which two nodes must both have been the leader.
     pub fn split_brain(&self) -> Duration {
-        self.split_brain
+        self.split_brain_time
     }
 
     /// Returns the total time without a proven leader, between the first and the last query of the main phase.
     pub fn leaderless(&self) -> Duration {
-        self.leaderless
+        self.leaderless_time
     }
 
     /// Returns the sorted failover times. A failover starts when a leader is killed, paused or cut off from a majority,
@@ -130,19 +133,19 @@ impl LeaderElectionAnalysis {
         &self.failovers
     }
 
-    fn failover(&self, quantile: f64) -> Option<f64> {
+    fn failover_quantile_ms(&self, quantile: f64) -> Option<f64> {
         let failovers = self.failovers();
-        let last = failovers.len().checked_sub(1)?;
+        let last_index = failovers.len().checked_sub(1)?;
         let rank = (failovers.len() as f64 * quantile) as usize;
-        Some(ms(failovers[rank.min(last)]))
+        Some(as_millis_f64(failovers[rank.min(last_index)]))
     }
 }
 
-fn ms(duration: Duration) -> f64 {
+fn as_millis_f64(duration: Duration) -> f64 {
     duration.as_secs_f64() * 1000.0
 }
 
-/// Returns a chart of the tenures over time, with overlapping tenures marked as wrong.
+/// Returns a chart of the tenures over time, in which overlapping tenures are marked as errors.
 fn chart(tenures: &[Tenure]) -> Chart {
     let overlaps = |tenure: &Tenure| {
         let mut others = tenures.iter();

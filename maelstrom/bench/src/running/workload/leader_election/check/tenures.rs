@@ -1,4 +1,5 @@
-//! Derives the interval during which each tenure must have lasted, and finds overlaps.
+//! Derives the interval during which each tenure must have lasted, and finds overlapping tenures. The evidence consists
+//! of *claims*: replies in which a node reports itself as the leader.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,14 +11,14 @@ use crate::history::{History, Kind};
 /// One node's leadership in one term.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tenure {
-    /// The node.
+    /// The node that was the leader.
     pub leader: String,
     /// The term.
     pub term: Value,
     /// The completion time of the first claim, since the start of the run. The tenure must have begun by then.
     pub from: Duration,
-    /// The invocation time of the last claim. The tenure cannot have ended before then. With only one claim, this is
-    /// before `from`, and the interval is empty.
+    /// The invocation time of the last claim. The tenure cannot have ended before then. If there is only one claim,
+    /// `to` is before `from`, and the interval is empty.
     pub to: Duration,
     /// The history index of the first claim's completion.
     pub first_claim: usize,
@@ -26,7 +27,7 @@ pub struct Tenure {
 }
 
 /// Returns the claimed tenures, in the order of their first claims.
-pub(super) fn of(replies: &[Reply<'_>]) -> Vec<Tenure> {
+pub(super) fn from_replies(replies: &[Reply<'_>]) -> Vec<Tenure> {
     let mut tenures: BTreeMap<(&str, &Value), Tenure> = BTreeMap::new();
     for claim in replies.iter().filter(|reply| reply.is_claim()) {
         let (invocation, completion) = (claim.invocation, claim.completion);
@@ -73,23 +74,23 @@ pub(super) fn time_without_leader(tenures: &[Tenure], history: &History) -> Dura
         .clients()
         .filter(|op| op.kind == Kind::Invoke && !op.is_final());
     let mut queries = queries.map(|op| op.time);
-    let Some(begin) = queries.next() else {
+    let Some(start) = queries.next() else {
         return Duration::ZERO;
     };
-    let end = queries.next_back().unwrap_or(begin);
+    let end = queries.next_back().unwrap_or(start);
     let leader_intervals = tenures
         .iter()
-        .map(|tenure| (tenure.from.clamp(begin, end), tenure.to.clamp(begin, end)));
-    (end - begin).saturating_sub(union_length(leader_intervals.collect()))
+        .map(|tenure| (tenure.from.clamp(start, end), tenure.to.clamp(start, end)));
+    (end - start).saturating_sub(union_length(leader_intervals.collect()))
 }
 
 /// Returns the length of the union of the intervals.
 fn union_length(mut intervals: Vec<(Duration, Duration)>) -> Duration {
     intervals.sort();
-    let (mut total, mut covered) = (Duration::ZERO, Duration::ZERO);
+    let (mut total, mut covered_until) = (Duration::ZERO, Duration::ZERO);
     for (from, to) in intervals {
-        total += to.saturating_sub(from.max(covered));
-        covered = covered.max(to);
+        total += to.saturating_sub(from.max(covered_until));
+        covered_until = covered_until.max(to);
     }
     total
 }

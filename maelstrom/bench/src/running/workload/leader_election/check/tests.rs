@@ -19,10 +19,10 @@ fn check_with(text: &str, allow_split_brain: bool) -> LeaderElectionAnalysis {
 
 /// Returns a sequential history with one query per `NODE LEADER TERM` line.
 fn queries(lines: &[&str]) -> String {
-    lines.iter().map(|line| exchange(line, "")).collect()
+    lines.iter().map(|line| query_entries(line, "")).collect()
 }
 
-fn exchange(line: &str, extra: &str) -> String {
+fn query_entries(line: &str, extra: &str) -> String {
     let [node, leader, term] = line.split(' ').collect::<Vec<_>>()[..] else {
         panic!("an exchange is NODE LEADER TERM, not {line}");
     };
@@ -33,10 +33,11 @@ fn exchange(line: &str, extra: &str) -> String {
     )
 }
 
-fn finals(lines: &[&str]) -> String {
+/// Like `queries`, but marks the queries as part of the final phase.
+fn final_queries(lines: &[&str]) -> String {
     lines
         .iter()
-        .map(|line| exchange(line, ":final? true"))
+        .map(|line| query_entries(line, ":final? true"))
         .collect()
 }
 
@@ -46,23 +47,24 @@ fn anomalies(analysis: &LeaderElectionAnalysis) -> Vec<String> {
 }
 
 #[test]
-fn tenures_that_overlap_are_split_brain_and_tenures_that_follow_are_not() {
+fn only_overlapping_tenures_are_split_brain() {
     let overlapping = queries(&["n0 n0 1", "n1 n1 2", "n0 n0 1", "n1 n1 2"]);
     let analysis = check(&overlapping);
     assert_eq!(anomalies(&analysis), ["split-brain"]);
-    // n0 leads from entry 1 to 4 and n1 from entry 3 to 6. They overlap for 10 ms, from entry 3 to 4.
+    // n0 leads from history entry 1 to entry 4, and n1 from entry 3 to entry 6. The overlap, from entry 3 to entry 4,
+    // is 10 ms.
     assert_eq!(analysis.split_brain(), Duration::from_millis(10));
     assert_eq!(analysis.findings()[0].operations, [1, 5, 3, 7]);
 
-    let following = queries(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
-    let analysis = check(&following);
+    let consecutive = queries(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
+    let analysis = check(&consecutive);
     assert_eq!(analysis.verdict(), Verdict::Valid, "{analysis:?}");
     assert_eq!(analysis.split_brain(), Duration::ZERO);
 }
 
 #[test]
 fn possible_but_unproven_overlap_is_not_split_brain() {
-    // The second claim of n0 was invoked before n1's first claim was completed.
+    // n0's second query was invoked before n1's first query completed.
     let text = "0 invoke leader \"n0\"\n\
                 0 ok leader {:node \"n0\" :leader \"n0\" :term 1}\n\
                 0 invoke leader \"n0\"\n\
@@ -81,24 +83,24 @@ fn allowed_split_brain_is_only_a_metric() {
 }
 
 #[test]
-fn one_term_has_one_leader() {
-    let two = queries(&["n0 n0 1", "n2 n1 1"]);
-    assert_eq!(anomalies(&check(&two)), ["two-leaders-in-a-term"]);
-    let one = queries(&["n0 n0 1", "n2 n1 2"]);
-    assert_eq!(check(&one).verdict(), Verdict::Valid);
+fn term_must_have_only_one_leader() {
+    let same_term = queries(&["n0 n0 1", "n2 n1 1"]);
+    assert_eq!(anomalies(&check(&same_term)), ["two-leaders-in-a-term"]);
+    let different_terms = queries(&["n0 n0 1", "n2 n1 2"]);
+    assert_eq!(check(&different_terms).verdict(), Verdict::Valid);
 }
 
 #[test]
-fn term_of_a_node_never_decreases() {
+fn node_term_must_not_decrease() {
     let decreasing = queries(&["n0 n1 2", "n0 n0 1"]);
     assert_eq!(anomalies(&check(&decreasing)), ["term-went-back"]);
-    // Another node may still be behind.
-    let behind = queries(&["n1 n1 2", "n0 n1 2", "n2 n0 1"]);
-    assert_eq!(check(&behind).verdict(), Verdict::Valid);
+    // A different node may still report the lower term.
+    let lagging_node = queries(&["n1 n1 2", "n0 n1 2", "n2 n0 1"]);
+    assert_eq!(check(&lagging_node).verdict(), Verdict::Valid);
 }
 
 #[test]
-fn concurrent_answers_of_a_node_may_have_their_terms_in_any_order() {
+fn concurrent_replies_may_report_terms_in_any_order() {
     // Processes 0 and 3 both ask n0.
     let text = "0 invoke leader \"n0\"\n\
                 3 invoke leader \"n0\"\n\
@@ -109,16 +111,16 @@ fn concurrent_answers_of_a_node_may_have_their_terms_in_any_order() {
 }
 
 #[test]
-fn final_answers_must_agree() {
-    let agree = finals(&["n0 n1 1", "n1 n1 1", "n2 n1 1"]);
-    assert_eq!(check(&agree).verdict(), Verdict::Valid);
-    let differ = finals(&["n0 n1 1", "n1 n1 1", "n2 n2 2"]);
-    assert_eq!(anomalies(&check(&differ)), ["no-agreement"]);
+fn final_replies_must_agree() {
+    let agreeing_replies = final_queries(&["n0 n1 1", "n1 n1 1", "n2 n1 1"]);
+    assert_eq!(check(&agreeing_replies).verdict(), Verdict::Valid);
+    let disagreeing_replies = final_queries(&["n0 n1 1", "n1 n1 1", "n2 n2 2"]);
+    assert_eq!(anomalies(&check(&disagreeing_replies)), ["no-agreement"]);
     // The other nodes name n1, but n1 never claims to be the leader.
-    let silent = finals(&["n0 n1 1", "n2 n1 1"])
+    let unavailable_leader = final_queries(&["n0 n1 1", "n2 n1 1"])
         + "1 invoke leader \"n1\" :final? true\n\
            1 fail leader \"n1\" :final? true :error [:temporarily-unavailable \"none\"]\n";
-    let analysis = check(&silent);
+    let analysis = check(&unavailable_leader);
     assert_eq!(anomalies(&analysis), ["no-agreement"]);
     assert!(
         analysis
@@ -129,17 +131,17 @@ fn final_answers_must_agree() {
 }
 
 #[test]
-fn leader_named_by_others_must_name_itself() {
-    let denied = finals(&["n0 n1 1", "n2 n1 1", "n1 n2 1"]);
-    let found = check(&denied);
+fn leader_must_report_itself_as_leader() {
+    let leader_disagrees = final_queries(&["n0 n1 1", "n2 n1 1", "n1 n2 1"]);
+    let analysis = check(&leader_disagrees);
     assert!(
-        anomalies(&found).contains(&"no-agreement".to_owned()),
-        "{found:?}"
+        anomalies(&analysis).contains(&"no-agreement".to_owned()),
+        "{analysis:?}"
     );
 }
 
 #[test]
-fn malformed_reply_is_reported_with_its_problem() {
+fn malformed_reply_finding_includes_the_error() {
     let text = "0 invoke leader \"n0\"\n\
                 0 info leader \"n0\" :error \"indeterminate: field term is missing in {}\" \
                 :exception {:via [{:type clojure.lang.ExceptionInfo}]}";
@@ -154,52 +156,53 @@ fn malformed_reply_is_reported_with_its_problem() {
 }
 
 #[test]
-fn history_without_answers_is_undecided() {
+fn verdict_is_unknown_without_replies() {
     let text = "0 invoke leader \"n0\"\n0 fail leader \"n0\" :error :net-timeout";
     assert_eq!(check(text).verdict(), Verdict::Unknown);
 }
 
 #[test]
-fn history_in_which_no_node_claims_to_lead_is_undecided() {
+fn verdict_is_unknown_without_a_leader() {
     let without_claim = queries(&["n0 n1 1", "n2 n1 1"]);
     assert_eq!(check(&without_claim).verdict(), Verdict::Unknown);
-    let claimed = without_claim + &queries(&["n1 n1 1"]);
-    assert_eq!(check(&claimed).verdict(), Verdict::Valid);
+    let with_claim = without_claim + &queries(&["n1 n1 1"]);
+    assert_eq!(check(&with_claim).verdict(), Verdict::Valid);
 }
 
 #[test]
-fn failover_is_measured_from_the_kill_of_the_leader_to_the_next_claim() {
+fn failover_lasts_from_leader_kill_to_new_leader() {
     let kill = "nemesis info kill {\"n0\" :killed}\n";
     let text = queries(&["n0 n0 1"]) + kill + &queries(&["n2 n0 1", "n1 n1 2"]);
     assert_eq!(check(&text).failovers(), [Duration::from_millis(40)]);
     // Killing a follower is not a failover.
-    let other = "nemesis info kill {\"n2\" :killed}\n";
-    let text = queries(&["n0 n0 1"]) + other + &queries(&["n1 n0 1", "n1 n1 2"]);
+    let kill_follower = "nemesis info kill {\"n2\" :killed}\n";
+    let text = queries(&["n0 n0 1"]) + kill_follower + &queries(&["n1 n0 1", "n1 n1 2"]);
     assert_eq!(check(&text).failovers(), []);
 }
 
 #[test]
-fn leader_that_survives_a_fault_is_not_a_failover() {
+fn no_failover_if_leader_survives_fault() {
     let pause = "nemesis info pause {\"n0\" :paused}\n";
     let resume = "nemesis info resume {\"n0\" :resumed}\n";
-    let elected = queries(&["n1 n1 2"]);
-    let survived = queries(&["n0 n0 1"]) + pause + resume + &queries(&["n0 n0 1"]) + &elected;
-    assert_eq!(check(&survived).failovers(), []);
-    let replaced = queries(&["n0 n0 1"]) + pause + resume + &elected;
-    assert_eq!(check(&replaced).failovers().len(), 1);
+    let new_leader_claim = queries(&["n1 n1 2"]);
+    let leader_survives =
+        queries(&["n0 n0 1"]) + pause + resume + &queries(&["n0 n0 1"]) + &new_leader_claim;
+    assert_eq!(check(&leader_survives).failovers(), []);
+    let leader_replaced = queries(&["n0 n0 1"]) + pause + resume + &new_leader_claim;
+    assert_eq!(check(&leader_replaced).failovers().len(), 1);
 }
 
 #[test]
-fn claim_in_the_final_phase_does_not_end_a_failover() {
+fn failover_ignores_final_phase_replies() {
     let kill = "nemesis info kill {\"n0\" :killed}\n";
-    let text = queries(&["n0 n0 1"]) + kill + &finals(&["n0 n1 2", "n1 n1 2", "n2 n1 2"]);
+    let text = queries(&["n0 n0 1"]) + kill + &final_queries(&["n0 n1 2", "n1 n1 2", "n2 n1 2"]);
     let analysis = check(&text);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.failovers(), []);
 }
 
 #[test]
-fn failover_counts_once_from_the_first_of_several_faults() {
+fn failover_starts_at_the_earliest_fault() {
     let pause = "nemesis info pause {\"n0\" :paused}\n";
     let kill = "nemesis info kill {\"n0\" :killed}\n";
     let text = queries(&["n0 n0 1"]) + pause + kill + &queries(&["n1 n1 2"]);
@@ -207,15 +210,15 @@ fn failover_counts_once_from_the_first_of_several_faults() {
 }
 
 #[test]
-fn leader_that_cannot_hear_a_majority_is_cut_off() {
-    let cut =
+fn isolating_the_leader_starts_a_failover() {
+    let partition =
         "nemesis info start-partition [:isolated {\"n0\" #{\"n1\" \"n2\"} \"n1\" #{\"n0\"}}]\n";
-    let text = queries(&["n0 n0 1"]) + cut + &queries(&["n1 n1 2"]);
+    let text = queries(&["n0 n0 1"]) + partition + &queries(&["n1 n1 2"]);
     assert_eq!(check(&text).failovers(), [Duration::from_millis(20)]);
 }
 
 #[test]
-fn time_between_tenures_is_leaderless() {
+fn gap_between_tenures_counts_as_leaderless() {
     // Queries start at 0, 20, 40 and 60 ms. n0 leads from 10 to 20 ms, and n1 from 50 to 60 ms.
     let text = queries(&["n0 n0 1", "n0 n0 1", "n1 n1 2", "n1 n1 2"]);
     assert_eq!(check(&text).leaderless(), Duration::from_millis(40));

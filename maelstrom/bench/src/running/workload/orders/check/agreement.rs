@@ -1,68 +1,75 @@
 //! Checks that all nodes return the same state in the final phase.
 
-use super::MEANINGS;
-use super::ledger::{Ledger, Reading, status};
+use super::CATALOG;
+use super::ledger::{CompletedRead, Ledger, reply_status};
 use crate::check::findings::{Example, Findings};
 use crate::history::{History, Operation};
-use crate::workload::findings::{self, example_at, text};
+use crate::workload::findings::{example_at, string_field, unanswered_requests};
 
 /// Reports final reads that differ between nodes or were never answered.
-pub(super) fn check(found: &mut Findings, history: &History, ledger: &Ledger<'_>) {
+pub(super) fn check(findings: &mut Findings, history: &History, ledger: &Ledger<'_>) {
     let mut examples = Vec::new();
-    // An operation that may still take effect explains a difference of up to its quantity.
-    for (readings, field, subject) in [
-        (&ledger.stocks, "stock", "stock"),
-        (&ledger.statistics, "sold", "statistics"),
+    // An operation with an unknown outcome may take effect between two final reads, so the reads may differ by up to
+    // that operation's quantity.
+    for (reads, field, subject) in [
+        (&ledger.stock_reads, "stock", "stock"),
+        (&ledger.statistics_reads, "sold", "statistics"),
     ] {
-        for (product, readings) in readings {
-            let finals = readings.iter();
-            let finals: Vec<_> = finals
-                .filter(|reading| reading.invocation.is_final())
+        for (product, reads) in reads {
+            let final_reads = reads.iter();
+            let final_reads: Vec<_> = final_reads
+                .filter(|read| read.invocation.is_final())
                 .collect();
-            let numbers = || finals.iter().map(|reading| reading.number(field));
-            if let (Some(least), Some(most)) = (numbers().min(), numbers().max())
-                && most - least > indeterminate_quantity(ledger, product)
+            let values = || final_reads.iter().map(|read| read.integer_field(field));
+            if let (Some(min), Some(max)) = (values().min(), values().max())
+                && max - min > indeterminate_quantity(ledger, product)
             {
-                examples.push(difference(&format!("the {subject} of {product}"), &finals));
+                examples.push(disagreement_example(
+                    &format!("the {subject} of {product}"),
+                    &final_reads,
+                ));
             }
         }
     }
     for (id, order) in &ledger.orders {
-        let requests = &order.requests;
-        if requests.are_unknown() || has_indeterminate_payment(ledger, &order.payments) {
+        let attempts = &order.attempts;
+        if attempts.has_unknown_outcome() || has_indeterminate_payment(ledger, &order.payments) {
             continue;
         }
-        let finals = order.statuses.iter();
-        let finals = finals.filter(|read| read.invocation.is_final());
-        let answers: Vec<&Operation> = finals.map(|read| read.completion).collect();
-        let outcome = |answer: &Operation| {
-            let payment = text(&answer.value, "payment").to_owned();
-            (status(answer).to_owned(), payment)
+        let final_reads = order.status_reads.iter();
+        let final_reads = final_reads.filter(|read| read.invocation.is_final());
+        let replies: Vec<&Operation> = final_reads.map(|read| read.completion).collect();
+        let outcome = |reply: &Operation| {
+            let payment = string_field(&reply.value, "payment").to_owned();
+            (reply_status(reply).to_owned(), payment)
         };
-        let mut others = answers.iter();
-        if let Some(other) = others.find(|answer| outcome(answer) != outcome(answers[0])) {
-            let [a, b] = [answers[0], other].map(status_of);
+        let mut all_replies = replies.iter();
+        if let Some(differing_reply) =
+            all_replies.find(|reply| outcome(reply) != outcome(replies[0]))
+        {
+            let [a, b] = [replies[0], differing_reply].map(describe_status);
             examples.push(Example::new(
                 format!("the status of order {id}: {a}, but {b}"),
-                [answers[0].index, other.index],
+                [replies[0].index, differing_reply.index],
             ));
         }
     }
-    MEANINGS.add(found, "nodes-disagree", examples);
-    unanswered(found, history);
+    CATALOG.report(findings, "nodes-disagree", examples);
+    report_unanswered_reads(findings, history);
 }
 
 /// Reports final reads for which no attempt succeeded.
-fn unanswered(found: &mut Findings, history: &History) {
+fn report_unanswered_reads(findings: &mut Findings, history: &History) {
     let final_requests = history.pairs().filter(|(op, _)| op.is_final());
-    let examples = findings::unanswered(final_requests).map(|read| {
+    let examples = unanswered_requests(final_requests).map(|read| {
         let (f, value) = (&read.f, &read.value);
-        let [node, order, product] = ["node", "order", "product"].map(|name| text(value, name));
+        let [node, order, product] =
+            ["node", "order", "product"].map(|name| string_field(value, name));
         // Exactly one of `order` and `product` is nonempty.
         let text = format!("{node} did not answer the final {f} request for {order}{product}");
         example_at(read, &text)
     });
-    MEANINGS.add(found, "no-final-answer", examples.collect());
+    CATALOG.report(findings, "no-final-answer", examples.collect());
 }
 
 /// Returns the total quantity of a product in requests with an unknown outcome.
@@ -70,41 +77,41 @@ fn indeterminate_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
     let orders = ledger
         .orders
         .values()
-        .filter(|order| order.requests.are_unknown());
+        .filter(|order| order.attempts.has_unknown_outcome());
     let lines = orders.flat_map(|order| &order.lines);
-    let ordered = lines.filter(|line| line.product == product);
+    let product_lines = lines.filter(|line| line.product == product);
     let restocks = ledger.restocks.values();
-    let restocks =
-        restocks.filter(|restock| restock.product == product && restock.requests.are_unknown());
-    ordered.map(|line| line.quantity).sum::<i64>()
+    let restocks = restocks
+        .filter(|restock| restock.product == product && restock.attempts.has_unknown_outcome());
+    product_lines.map(|line| line.quantity).sum::<i64>()
         + restocks.map(|restock| restock.quantity).sum::<i64>()
 }
 
 fn has_indeterminate_payment(ledger: &Ledger<'_>, payments: &[&str]) -> bool {
     let mut payments = payments.iter().filter_map(|id| ledger.payments.get(id));
-    payments.any(|payment| payment.requests.are_unknown())
+    payments.any(|payment| payment.attempts.has_unknown_outcome())
 }
 
 /// Returns an example that lists each node's final read.
-fn difference(subject: &str, finals: &[&Reading<'_>]) -> Example {
-    let answers = finals.iter().map(|reading| {
-        let answer = reading.completion.value.to_json();
+fn disagreement_example(subject: &str, final_reads: &[&CompletedRead<'_>]) -> Example {
+    let replies = final_reads.iter().map(|read| {
+        let reply = read.completion.value.to_json();
         let fields = ["stock", "orders", "sold"].into_iter();
-        let fields = fields.filter_map(|name| Some(format!("{} {name}", answer.get(name)?)));
+        let fields = fields.filter_map(|name| Some(format!("{} {name}", reply.get(name)?)));
         let fields: Vec<String> = fields.collect();
-        format!("{} reported {}", reading.node(), fields.join(", "))
+        format!("{} reported {}", read.node(), fields.join(", "))
     });
-    let answers: Vec<String> = answers.collect();
-    let operations = finals.iter().map(|reading| reading.completion.index);
+    let replies: Vec<String> = replies.collect();
+    let operations = final_reads.iter().map(|read| read.completion.index);
     Example::new(
-        format!("{subject}: {}", answers.join("; ")),
+        format!("{subject}: {}", replies.join("; ")),
         operations.collect::<Vec<_>>(),
     )
 }
 
-fn status_of(answer: &Operation) -> String {
-    let (node, status) = (text(&answer.value, "node"), status(answer));
-    match text(&answer.value, "payment") {
+fn describe_status(reply: &Operation) -> String {
+    let (node, status) = (string_field(&reply.value, "node"), reply_status(reply));
+    match string_field(&reply.value, "payment") {
         "" => format!("{node} reported {status}"),
         payment => format!("{node} reported {status} by {payment}"),
     }

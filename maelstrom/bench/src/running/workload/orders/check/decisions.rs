@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::MEANINGS;
-use super::ledger::{Attempt, Decision, Ledger, Moment, Order, Payment, status};
+use super::CATALOG;
+use super::ledger::{Attempt, Decision, HistoryIndex, Ledger, Order, Payment, reply_status};
 use crate::check::findings::{Example, Findings, place};
 use crate::history::Operation;
-use crate::workload::findings::text;
+use crate::workload::findings::string_field;
 
-/// The anomalies of decisions and payments, the most important first.
+/// The anomalies that this module reports, in decreasing order of importance.
 const ANOMALIES: [&str; 6] = [
     "double-payment",
     "lost-order",
@@ -20,11 +20,11 @@ const ANOMALIES: [&str; 6] = [
 
 /// The examples of each anomaly, collected one order at a time.
 #[derive(Default)]
-pub(super) struct Contradictions(BTreeMap<&'static str, Vec<Example>>);
+pub(super) struct OrderAnomalies(BTreeMap<&'static str, Vec<Example>>);
 
-impl Contradictions {
-    pub fn of(ledger: &Ledger<'_>) -> Contradictions {
-        let mut found = Contradictions::default();
+impl OrderAnomalies {
+    pub fn find(ledger: &Ledger<'_>) -> OrderAnomalies {
+        let mut anomalies = OrderAnomalies::default();
         for (id, order) in &ledger.orders {
             let payments = order.payments.iter();
             let payments = payments.filter_map(|&id| Some((id, ledger.payments.get(id)?)));
@@ -33,15 +33,15 @@ impl Contradictions {
                 order,
                 payments: payments.collect(),
             };
-            found.decision(&order_payments);
-            found.statuses(&order_payments);
-            found.payments(&order_payments);
+            anomalies.check_decision(&order_payments);
+            anomalies.check_status_reads(&order_payments);
+            anomalies.check_payments(&order_payments);
         }
-        found
+        anomalies
     }
 
-    pub fn report(self, found: &mut Findings) {
-        MEANINGS.add_all(found, self.0, &ANOMALIES);
+    pub fn report(self, findings: &mut Findings) {
+        CATALOG.report_all(findings, self.0, &ANOMALIES);
     }
 
     /// Returns whether no anomaly was found.
@@ -49,39 +49,40 @@ impl Contradictions {
         self.0.is_empty()
     }
 
-    /// Adds an example that the replies in `answers` prove. `explain` receives a description of each reply.
-    fn add<const N: usize>(
+    /// Adds an example of `anomaly` that cites `replies` as proof. `explain` builds the text of the example from a
+    /// description of each reply.
+    fn add_example<const N: usize>(
         &mut self,
         anomaly: &'static str,
-        answers: [&Operation; N],
+        replies: [&Operation; N],
         explain: impl FnOnce([String; N]) -> String,
     ) {
-        let descriptions = answers.map(|answer| {
-            let (node, status) = (text(&answer.value, "node"), status(answer));
-            format!("{node} reported {status}, {}", place(answer))
+        let descriptions = replies.map(|reply| {
+            let (node, status) = (string_field(&reply.value, "node"), reply_status(reply));
+            format!("{node} reported {status}, {}", place(reply))
         });
-        let example = Example::new(explain(descriptions), answers.map(|answer| answer.index));
+        let example = Example::new(explain(descriptions), replies.map(|reply| reply.index));
         self.0.entry(anomaly).or_default().push(example);
     }
 
-    fn decision(&mut self, order_payments: &OrderPayments<'_, '_>) {
+    fn check_decision(&mut self, order_payments: &OrderPayments<'_, '_>) {
         let (id, order) = (order_payments.id, order_payments.order);
         let [accepted, rejected] =
-            [Decision::Accepted, Decision::Rejected].map(|decision| order.decided(decision));
+            [Decision::Accepted, Decision::Rejected].map(|decision| order.evidence_for(decision));
         if let (Some(accepted), Some(rejected)) = (accepted, rejected) {
             let decisions = [accepted.completion, rejected.completion];
-            self.add("decision-changed", decisions, |[a, b]| {
+            self.add_example("decision-changed", decisions, |[a, b]| {
                 format!("order {id} was accepted ({a}) and rejected ({b})")
             });
         }
         if let Some(first) = order.evidence.first()
             && order
-                .requests
-                .possible_from()
-                .is_none_or(|invoked| invoked >= first.completion.index)
+                .attempts
+                .earliest_effect_index()
+                .is_none_or(|invocation_index| invocation_index >= first.completion.index)
         {
             let decision = first.decision.name();
-            self.add("phantom", [first.completion], |[a]| {
+            self.add_example("phantom", [first.completion], |[a]| {
                 format!(
                     "order {id} is {decision} ({a}), but no request for it could have taken effect by then"
                 )
@@ -89,25 +90,32 @@ impl Contradictions {
         }
     }
 
-    fn statuses(&mut self, order_payments: &OrderPayments<'_, '_>) {
+    fn check_status_reads(&mut self, order_payments: &OrderPayments<'_, '_>) {
         let (id, order) = (order_payments.id, order_payments.order);
-        for reading in &order.statuses {
-            let (invoked_at, answer) = (reading.invocation.index, reading.completion);
-            let reported_status = status(answer);
-            let anomaly_for = |final_anomaly| match reading.invocation.is_final() {
-                true => final_anomaly,
-                false => "stale-status",
+        for read in &order.status_reads {
+            let (invocation_index, reply) = (read.invocation.index, read.completion);
+            let reported_status = reply_status(reply);
+            let anomaly_for = |final_anomaly| {
+                if read.invocation.is_final() {
+                    final_anomaly
+                } else {
+                    "stale-status"
+                }
             };
-            let earlier = order.evidence.first().map(|first| first.completion);
-            let earlier = earlier.filter(|earlier| earlier.index < invoked_at);
-            if let (Some(earlier), "unknown") = (earlier, reported_status) {
-                self.add(anomaly_for("lost-order"), [earlier, answer], |[a, b]| {
-                    format!("order {id} was decided ({a}), and later unknown ({b})")
-                });
+            let earlier_reply = order.evidence.first().map(|first| first.completion);
+            let earlier_reply =
+                earlier_reply.filter(|candidate| candidate.index < invocation_index);
+            if let (Some(earlier_reply), "unknown") = (earlier_reply, reported_status) {
+                self.add_example(
+                    anomaly_for("lost-order"),
+                    [earlier_reply, reply],
+                    |[a, b]| format!("order {id} was decided ({a}), and later unknown ({b})"),
+                );
             } else if reported_status != "paid"
-                && let Some((payment, capture_reply)) = order_payments.captured_before(invoked_at)
+                && let Some((payment, capture_reply)) =
+                    order_payments.payment_captured_before(invocation_index)
             {
-                self.add(anomaly_for("lost-payment"), [capture_reply, answer], |[a, b]| {
+                self.add_example(anomaly_for("lost-payment"), [capture_reply, reply], |[a, b]| {
                     format!(
                         "payment {payment} of order {id} had been taken ({a}), but the order was \
                          {reported_status} afterwards ({b})"
@@ -117,17 +125,17 @@ impl Contradictions {
         }
     }
 
-    fn payments(&mut self, order_payments: &OrderPayments<'_, '_>) {
+    fn check_payments(&mut self, order_payments: &OrderPayments<'_, '_>) {
         let id = order_payments.id;
-        let paid = order_payments.reported_as_paid();
-        if let [(first, a), (second, b), ..] = paid[..] {
-            self.add("double-payment", [a, b], |[a, b]| {
+        let paid_payments = order_payments.payments_reported_as_paid();
+        if let [(first, a), (second, b), ..] = paid_payments[..] {
+            self.add_example("double-payment", [a, b], |[a, b]| {
                 format!("order {id} was paid by {first} ({a}) and by {second} ({b})")
             });
         }
-        for (payment, answer) in paid {
-            if !order_payments.may_pay(payment, answer.index) {
-                self.add("phantom", [answer], |[a]| {
+        for (payment, reply) in paid_payments {
+            if !order_payments.may_have_paid(payment, reply.index) {
+                self.add_example("phantom", [reply], |[a]| {
                     format!(
                         "order {id} was paid by {payment} ({a}), but no such payment of it could have taken effect by then"
                     )
@@ -135,50 +143,56 @@ impl Contradictions {
             }
         }
         for (payment, entry) in &order_payments.payments {
-            self.answers(order_payments, payment, entry);
+            self.check_payment_replies(order_payments, payment, entry);
         }
     }
 
     /// Checks the replies to one payment and its retries.
-    fn answers(
+    fn check_payment_replies(
         &mut self,
         order_payments: &OrderPayments<'_, '_>,
         payment: &str,
         entry: &Payment<'_>,
     ) {
         let (id, order) = (order_payments.id, order_payments.order);
-        let attempts = entry.requests.0.iter();
-        let answers = attempts.filter_map(|attempt| Some((attempt.invoked(), attempt.answer()?)));
-        let answers: Vec<(Moment, &Operation)> = answers.collect();
-        let first = |wanted: &str| {
-            let mut answers = answers.iter();
-            answers.find(|(_, answer)| status(answer) == wanted)
+        let attempts = entry.attempts.0.iter();
+        let replies = attempts
+            .filter_map(|attempt| Some((attempt.invocation_index(), attempt.ok_completion()?)));
+        let replies: Vec<(HistoryIndex, &Operation)> = replies.collect();
+        let first_with_status = |wanted_status: &str| {
+            let mut replies = replies.iter();
+            replies.find(|(_, reply)| reply_status(reply) == wanted_status)
         };
-        if let (Some((_, paid)), Some((_, refunded))) = (first("paid"), first("refunded")) {
-            self.add("decision-changed", [paid, refunded], |[a, b]| {
+        if let (Some((_, paid)), Some((_, refunded))) =
+            (first_with_status("paid"), first_with_status("refunded"))
+        {
+            self.add_example("decision-changed", [paid, refunded], |[a, b]| {
                 format!("payment {payment} of order {id} was taken ({a}) and refunded ({b})")
             });
         }
-        let settled = answers.iter().map(|(_, answer)| *answer);
-        let settled = settled.filter(|answer| status(answer) != "held");
-        let settled = settled.min_by_key(|answer| answer.index);
-        for &(invoked_at, answer) in &answers {
-            match status(answer) {
+        // A payment is settled once it is reported as paid or refunded.
+        let settling_reply = replies
+            .iter()
+            .map(|(_, reply)| *reply)
+            .filter(|reply| reply_status(reply) != "held")
+            .min_by_key(|reply| reply.index);
+        for &(invocation_index, reply) in &replies {
+            match reply_status(reply) {
                 "held" => {
                     let decision_reply = order.evidence.first().map(|first| first.completion);
-                    let earlier = [decision_reply, settled].into_iter().flatten();
-                    if let Some(earlier) = earlier.min_by_key(|earlier| earlier.index)
-                        && earlier.index < invoked_at
+                    let candidates = [decision_reply, settling_reply].into_iter().flatten();
+                    if let Some(earlier_reply) = candidates.min_by_key(|candidate| candidate.index)
+                        && earlier_reply.index < invocation_index
                     {
-                        self.add("stale-status", [earlier, answer], |[a, b]| {
+                        self.add_example("stale-status", [earlier_reply, reply], |[a, b]| {
                             format!(
                                 "payment {payment} was held ({b}) after order {id} was known ({a})"
                             )
                         });
                     }
                 }
-                "refunded" if order_payments.has_no_reason_to_refund(payment, answer.index) => {
-                    self.add("lost-payment", [answer], |[a]| {
+                "refunded" if order_payments.has_no_reason_to_refund(payment, reply.index) => {
+                    self.add_example("lost-payment", [reply], |[a]| {
                         format!(
                             "payment {payment} of order {id} was refunded ({a}), although the order \
                              was accepted and no other payment was sent"
@@ -199,59 +213,63 @@ struct OrderPayments<'l, 'a> {
 }
 
 impl<'l, 'a> OrderPayments<'l, 'a> {
-    /// Returns a payment that must have been captured before `moment`, and the reply that proves it. Either the payment
-    /// was reported as paid, or it was held and the order was accepted.
-    fn captured_before(&self, moment: Moment) -> Option<(&'l str, &'a Operation)> {
-        let accepted = self.order.decided(Decision::Accepted);
-        let accepted = accepted.is_some_and(|found| found.completion.index < moment);
+    /// Returns a payment that must have been captured (taken effect) before `index`, and the reply that proves it. A
+    /// payment must have been captured if it was reported as paid, or if it was held and its order was accepted.
+    fn payment_captured_before(&self, index: HistoryIndex) -> Option<(&'l str, &'a Operation)> {
+        let acceptance = self.order.evidence_for(Decision::Accepted);
+        let is_accepted = acceptance.is_some_and(|evidence| evidence.completion.index < index);
         for (payment, entry) in &self.payments {
-            let replies = entry.requests.0.iter().filter_map(Attempt::answer);
-            for answer in replies.filter(|answer| answer.index < moment) {
-                match status(answer) {
-                    "paid" => return Some((payment, answer)),
-                    "held" if accepted => return Some((payment, answer)),
+            let replies = entry.attempts.0.iter().filter_map(Attempt::ok_completion);
+            for reply in replies.filter(|reply| reply.index < index) {
+                match reply_status(reply) {
+                    "paid" => return Some((payment, reply)),
+                    "held" if is_accepted => return Some((payment, reply)),
                     _ => {}
                 }
             }
         }
-        let mut status_reply = self.order.statuses.iter().map(|reading| reading.completion);
+        let mut status_replies = self.order.status_reads.iter().map(|read| read.completion);
         let status_reply =
-            status_reply.find(|answer| answer.index < moment && status(answer) == "paid")?;
-        Some((text(&status_reply.value, "payment"), status_reply))
+            status_replies.find(|reply| reply.index < index && reply_status(reply) == "paid")?;
+        Some((string_field(&status_reply.value, "payment"), status_reply))
     }
 
     /// Returns every payment that a reply reports as paid, with the first such reply.
-    fn reported_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
+    fn payments_reported_as_paid(&self) -> Vec<(&'l str, &'a Operation)> {
         let payments = self.payments.iter().flat_map(|&(payment, entry)| {
-            let answers = entry.requests.0.iter().filter_map(Attempt::answer);
-            answers.map(move |answer| (payment, answer))
+            let replies = entry.attempts.0.iter().filter_map(Attempt::ok_completion);
+            replies.map(move |reply| (payment, reply))
         });
-        let statuses = self.order.statuses.iter().map(|reading| reading.completion);
-        let statuses = statuses.map(|answer| (text(&answer.value, "payment"), answer));
-        let mut paid: Vec<(&str, &Operation)> = Vec::new();
-        for (payment, answer) in payments.chain(statuses) {
-            if status(answer) == "paid" && !paid.iter().any(|(listed, _)| *listed == payment) {
-                paid.push((payment, answer));
+        let statuses = self.order.status_reads.iter().map(|read| read.completion);
+        let statuses = statuses.map(|reply| (string_field(&reply.value, "payment"), reply));
+        let mut paid_payments: Vec<(&str, &Operation)> = Vec::new();
+        for (payment, reply) in payments.chain(statuses) {
+            if reply_status(reply) == "paid"
+                && !paid_payments
+                    .iter()
+                    .any(|(listed_id, _)| *listed_id == payment)
+            {
+                paid_payments.push((payment, reply));
             }
         }
-        paid
+        paid_payments
     }
 
-    /// Returns whether `payment` may have taken effect on this order before `moment`.
-    fn may_pay(&self, payment: &str, moment: Moment) -> bool {
+    /// Returns whether `payment` may have taken effect on this order before `index`.
+    fn may_have_paid(&self, payment: &str, index: HistoryIndex) -> bool {
         let mut payments = self.payments.iter();
         let entry = payments.find(|(id, entry)| *id == payment && entry.order == self.id);
         entry.is_some_and(|(_, entry)| {
-            let invoked = entry.requests.possible_from();
-            invoked.is_some_and(|invoked| invoked < moment)
+            let earliest_index = entry.attempts.earliest_effect_index();
+            earliest_index.is_some_and(|earliest_index| earliest_index < index)
         })
     }
 
-    /// Returns whether the order was accepted, never rejected, and had no other payment before `moment`.
-    fn has_no_reason_to_refund(&self, payment: &str, moment: Moment) -> bool {
+    /// Returns whether the order was accepted, never rejected, and had no other payment before `index`.
+    fn has_no_reason_to_refund(&self, payment: &str, index: HistoryIndex) -> bool {
         let mut others = self.payments.iter().filter(|(id, _)| *id != payment);
-        self.order.decided(Decision::Accepted).is_some()
-            && self.order.decided(Decision::Rejected).is_none()
-            && !others.any(|(id, _)| self.may_pay(id, moment))
+        self.order.evidence_for(Decision::Accepted).is_some()
+            && self.order.evidence_for(Decision::Rejected).is_none()
+            && !others.any(|(id, _)| self.may_have_paid(id, index))
     }
 }

@@ -20,16 +20,17 @@ struct Request {
     quantity: i64,
 }
 
-/// A request with its answer: whether an order is accepted, or the stock.
+/// A request with its result and its position in the history. The result is 1 or 0 for an accepted or rejected order,
+/// the stock for a read, and 0 for a restock.
 #[derive(Clone, Copy, Debug)]
 struct Call {
     request: Request,
-    answer: i64,
+    result: i64,
     invoked: usize,
     returned: usize,
 }
 
-/// A shop as a sequential specification.
+/// The sequential specification of a shop.
 #[derive(Clone, Debug, Default)]
 struct Shop {
     stock: BTreeMap<usize, i64>,
@@ -38,8 +39,8 @@ struct Shop {
 }
 
 impl Shop {
-    /// Executes a request and returns the correct answer.
-    fn answer(&mut self, request: Request) -> i64 {
+    /// Executes a request and returns the correct result.
+    fn execute(&mut self, request: Request) -> i64 {
         let stock = self.stock.entry(request.product).or_default();
         match request.f {
             "restock" => {
@@ -73,14 +74,15 @@ fn is_linearizable(shop: &Shop, remaining: &[Call]) -> bool {
             let mut shop = shop.clone();
             let mut remaining = remaining.to_vec();
             let call = remaining.remove(next);
-            shop.answer(call.request) == call.answer && is_linearizable(&shop, &remaining)
+            shop.execute(call.request) == call.result && is_linearizable(&shop, &remaining)
         })
 }
 
-/// Generates a request. The ID determines the request's contents, and there are few IDs, so that some repeat.
+/// Generates a request. The ID determines the request's contents, and the range of IDs is small, so some requests are
+/// repeated.
 fn request() -> impl Strategy<Value = Request> {
-    let request = |f, ids: usize| {
-        (0..ids).prop_map(move |id| Request {
+    let request = |f, id_count: usize| {
+        (0..id_count).prop_map(move |id| Request {
             f,
             id,
             product: id % 2,
@@ -96,20 +98,20 @@ fn request() -> impl Strategy<Value = Request> {
     ]
 }
 
-/// Generates calls with the answers of a correct shop, and then replaces up to two answers. Each call has three
-/// timestamps: invocation, effect and return.
+/// Generates calls with the results of a correct shop, and then overwrites up to two results with random values. Each
+/// call has three timestamps: invocation, effect and return.
 fn calls() -> impl Strategy<Value = Vec<Call>> {
-    let moments = (0..40_u32, 0..12_u32, 0..12_u32);
-    let call = (request(), moments);
+    let timing = (0..40_u32, 0..12_u32, 0..12_u32);
+    let call = (request(), timing);
     let corruptions = prop::collection::vec((any::<prop::sample::Index>(), 0..6_i64), 0..=2);
-    (prop::collection::vec(call, 1..8), corruptions).prop_map(|(sampled, corruptions)| {
+    (prop::collection::vec(call, 1..8), corruptions).prop_map(|(samples, corruptions)| {
         let mut events: Vec<(u32, usize, u32)> = Vec::new();
-        for (call, (_, (at, until_effect, until_return))) in sampled.iter().enumerate() {
-            let effect = at + until_effect;
+        for (call, (_, (start, effect_delay, return_delay))) in samples.iter().enumerate() {
+            let effect = start + effect_delay;
             events.extend([
-                (*at, call, 0),
+                (*start, call, 0),
                 (effect, call, 1),
-                (effect + until_return, call, 2),
+                (effect + return_delay, call, 2),
             ]);
         }
         // Sort by time. Simultaneous events of one call stay in the order invocation, effect, return.
@@ -117,26 +119,26 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
         let mut shop = Shop::default();
         let blank_call = |(request, _): &(Request, _)| Call {
             request: *request,
-            answer: 0,
+            result: 0,
             invoked: 0,
             returned: 0,
         };
-        let mut calls: Vec<Call> = sampled.iter().map(blank_call).collect();
+        let mut calls: Vec<Call> = samples.iter().map(blank_call).collect();
         for (position, (_, call, event)) in events.into_iter().enumerate() {
             let call = &mut calls[call];
             match event {
                 0 => call.invoked = position,
-                1 => call.answer = shop.answer(call.request),
+                1 => call.result = shop.execute(call.request),
                 _ => call.returned = position,
             }
         }
-        for (index, answer) in corruptions {
+        for (index, result) in corruptions {
             let call = index.index(calls.len());
             let call = &mut calls[call];
-            call.answer = match call.request.f {
+            call.result = match call.request.f {
                 "restock" => 0,
-                "order" => answer % 2,
-                _ => answer,
+                "order" => result % 2,
+                _ => result,
             };
         }
         calls
@@ -144,7 +146,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
 }
 
 /// Formats the calls as a history. Each call has its own process and goes to node n0.
-fn text(calls: &[Call]) -> String {
+fn to_history_text(calls: &[Call]) -> String {
     let mut lines = BTreeMap::new();
     for (process, call) in calls.iter().enumerate() {
         let Request {
@@ -153,25 +155,25 @@ fn text(calls: &[Call]) -> String {
             product,
             quantity,
         } = call.request;
-        let (request, answer) = match f {
+        let (request, result) = match f {
             "restock" => {
                 let request = format!(":restock \"r{id}\" :quantity {quantity}");
                 (format!("{request} :product \"p{product}\""), String::new())
             }
             "order" => {
-                let status = ["rejected", "accepted"][call.answer as usize];
+                let status = ["rejected", "accepted"][call.result as usize];
                 let request = format!(":order \"o{id}\" :lines [[\"p{product}\" {quantity}]]");
                 (request, format!(":status \"{status}\""))
             }
             _ => (
                 format!(":product \"p{product}\""),
-                format!(":stock {}", call.answer),
+                format!(":stock {}", call.result),
             ),
         };
         let line =
-            |kind, answer| format!("{process} {kind} {f} {{{request} :node \"n0\" {answer}}}\n");
+            |kind, result| format!("{process} {kind} {f} {{{request} :node \"n0\" {result}}}\n");
         lines.insert(call.invoked, line("invoke", ""));
-        lines.insert(call.returned, line("ok", &answer));
+        lines.insert(call.returned, line("ok", &result));
     }
     lines.into_values().collect()
 }
@@ -184,20 +186,20 @@ fn verdict_matches_an_exhaustive_search() {
         failure_persistence: None,
         ..Config::default()
     };
-    let invalid = Cell::new(0);
+    let invalid_count = Cell::new(0);
     let outcome = TestRunner::new(config).run(&calls(), |calls| {
-        let text = text(&calls);
+        let text = to_history_text(&calls);
         let settings = Settings::new(&Orders, vec!["n0".to_owned()]);
         let analysis = check(&history(&text), &settings);
         let is_valid = analysis.verdict() != Verdict::Invalid;
-        invalid.set(invalid.get() + u32::from(!is_valid));
+        invalid_count.set(invalid_count.get() + u32::from(!is_valid));
         let expected = is_linearizable(&Shop::default(), &calls);
         prop_assert_eq!(is_valid, expected, "{}\n{:#?}", text, analysis.findings());
         Ok(())
     });
     outcome.unwrap();
     assert!(
-        (500..1500).contains(&invalid.get()),
-        "{invalid:?} histories are wrong"
+        (500..1500).contains(&invalid_count.get()),
+        "{invalid_count:?} histories are wrong"
     );
 }

@@ -1,13 +1,14 @@
-//! Indexes a history by ID: the requests for each order, restock and payment, and what their replies prove.
+//! Indexes a history by order, restock and payment ID. For each ID, the index holds the requests that were sent and the
+//! facts that the replies prove.
 
 use std::collections::BTreeMap;
 
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
-use crate::workload::findings::{number, text};
+use crate::workload::findings::{integer_field, string_field};
 
-/// A moment, as an index in the history.
-pub(super) type Moment = usize;
+/// The position of an entry in the history. The checker uses it as a logical timestamp.
+pub(super) type HistoryIndex = usize;
 
 /// The outcome of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,54 +34,57 @@ pub(super) struct Attempt<'a> {
 }
 
 impl<'a> Attempt<'a> {
-    pub fn invoked(&self) -> Moment {
+    pub fn invocation_index(&self) -> HistoryIndex {
         self.invocation.index
     }
 
     /// Returns the completion if the request succeeded.
-    pub fn answer(&self) -> Option<&'a Operation> {
-        self.completion.filter(|done| done.kind == Kind::Ok)
+    pub fn ok_completion(&self) -> Option<&'a Operation> {
+        self.completion
+            .filter(|completion| completion.kind == Kind::Ok)
     }
 
-    fn is_unknown(&self) -> bool {
-        self.completion.is_none_or(|done| done.kind == Kind::Info)
+    fn has_unknown_outcome(&self) -> bool {
+        self.completion
+            .is_none_or(|completion| completion.kind == Kind::Info)
     }
 }
 
-/// The requests with the same ID, which together may take effect at most once.
+/// A request and its retries. They share an ID, so together they may take effect at most once.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Requests<'a>(pub Vec<Attempt<'a>>);
+pub(super) struct Attempts<'a>(pub Vec<Attempt<'a>>);
 
-impl<'a> Requests<'a> {
-    /// Returns the attempts that may have taken effect, which excludes definite failures.
-    pub fn possible(&self) -> impl Iterator<Item = &Attempt<'a>> {
-        let is_refused = |done: &Operation| done.kind == Kind::Fail;
+impl<'a> Attempts<'a> {
+    /// Returns the attempts that may have taken effect, that is, all attempts except definite failures.
+    pub fn possibly_applied(&self) -> impl Iterator<Item = &Attempt<'a>> {
+        let is_failure = |completion: &Operation| completion.kind == Kind::Fail;
         let attempts = self.0.iter();
-        attempts.filter(move |attempt| !attempt.completion.is_some_and(is_refused))
+        attempts.filter(move |attempt| !attempt.completion.is_some_and(is_failure))
     }
 
     /// Returns the index of the first invocation that may have taken effect.
-    pub fn possible_from(&self) -> Option<Moment> {
-        self.possible().map(Attempt::invoked).min()
+    pub fn earliest_effect_index(&self) -> Option<HistoryIndex> {
+        self.possibly_applied().map(Attempt::invocation_index).min()
     }
 
     /// Returns the index of the first successful completion.
-    pub fn answered_at(&self) -> Option<Moment> {
-        let answers = self.0.iter().filter_map(Attempt::answer);
-        answers.map(|answer| answer.index).min()
+    pub fn first_reply_index(&self) -> Option<HistoryIndex> {
+        let replies = self.0.iter().filter_map(Attempt::ok_completion);
+        replies.map(|reply| reply.index).min()
     }
 
-    pub fn are_repeated(&self) -> bool {
+    pub fn has_retries(&self) -> bool {
         self.0.len() > 1
     }
 
-    /// Returns whether an attempt has an unknown outcome. It may then take effect at any time, even after the run.
-    pub fn are_unknown(&self) -> bool {
-        self.0.iter().any(Attempt::is_unknown)
+    /// Returns whether any attempt has an unknown outcome. Such an attempt may take effect at any time, even after the
+    /// run.
+    pub fn has_unknown_outcome(&self) -> bool {
+        self.0.iter().any(Attempt::has_unknown_outcome)
     }
 }
 
-/// A line of an order.
+/// A line of an order: a product and a quantity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Line<'a> {
     pub product: &'a str,
@@ -94,136 +98,146 @@ pub(super) struct Evidence<'a> {
     pub completion: &'a Operation,
 }
 
-/// An order.
+/// Everything that the history contains about one order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Order<'a> {
     pub lines: Vec<Line<'a>>,
-    pub requests: Requests<'a>,
-    /// The replies that show the order's decision, sorted by completion time.
+    pub attempts: Attempts<'a>,
+    /// The replies that show the order's decision, in the order in which they completed.
     pub evidence: Vec<Evidence<'a>>,
     /// The IDs of the payments that were sent for this order.
     pub payments: Vec<&'a str>,
     /// The successful reads of the order's status.
-    pub statuses: Vec<Reading<'a>>,
+    pub status_reads: Vec<CompletedRead<'a>>,
 }
 
 impl Order<'_> {
-    /// Returns the first completion that shows this decision.
-    pub fn decided(&self, decision: Decision) -> Option<&Evidence<'_>> {
+    /// Returns the first reply that shows this decision.
+    pub fn evidence_for(&self, decision: Decision) -> Option<&Evidence<'_>> {
         self.evidence
             .iter()
             .find(|evidence| evidence.decision == decision)
     }
 
-    pub fn decided_as(&self, decision: Decision) -> Option<Moment> {
-        self.decided(decision).map(|found| found.completion.index)
+    /// Returns the history index of the first reply that shows this decision.
+    pub fn decision_index(&self, decision: Decision) -> Option<HistoryIndex> {
+        self.evidence_for(decision)
+            .map(|evidence| evidence.completion.index)
     }
 
     /// Returns whether the order may have been accepted.
     pub fn may_be_accepted(&self) -> bool {
-        self.decided(Decision::Rejected).is_none()
-            && (self.requests.possible_from().is_some()
-                || self.decided(Decision::Accepted).is_some())
+        self.evidence_for(Decision::Rejected).is_none()
+            && (self.attempts.earliest_effect_index().is_some()
+                || self.evidence_for(Decision::Accepted).is_some())
     }
 }
 
-/// A restock.
+/// A restock and the attempts to perform it.
 #[derive(Clone, Debug)]
 pub(super) struct Restock<'a> {
     pub product: &'a str,
     pub quantity: i64,
-    pub requests: Requests<'a>,
+    pub attempts: Attempts<'a>,
 }
 
-/// A payment.
+/// A payment and the attempts to perform it.
 #[derive(Clone, Debug)]
 pub(super) struct Payment<'a> {
     pub order: &'a str,
-    pub requests: Requests<'a>,
+    pub attempts: Attempts<'a>,
 }
 
 /// A successful read.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Reading<'a> {
+pub(super) struct CompletedRead<'a> {
     pub invocation: &'a Operation,
     pub completion: &'a Operation,
 }
 
-impl<'a> Reading<'a> {
-    pub fn number(&self, name: &str) -> i64 {
-        number(&self.completion.value, name)
+impl<'a> CompletedRead<'a> {
+    pub fn integer_field(&self, name: &str) -> i64 {
+        integer_field(&self.completion.value, name)
     }
 
     pub fn node(&self) -> &'a str {
-        text(&self.completion.value, "node")
+        string_field(&self.completion.value, "node")
     }
 }
 
-/// All operations of a history, by ID.
+/// The operations of a history, indexed by ID. Stock and statistics reads are indexed by product.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ledger<'a> {
     pub orders: BTreeMap<&'a str, Order<'a>>,
     pub restocks: BTreeMap<&'a str, Restock<'a>>,
     pub payments: BTreeMap<&'a str, Payment<'a>>,
     /// The stock reads of each product.
-    pub stocks: BTreeMap<&'a str, Vec<Reading<'a>>>,
+    pub stock_reads: BTreeMap<&'a str, Vec<CompletedRead<'a>>>,
     /// The statistics reads of each product.
-    pub statistics: BTreeMap<&'a str, Vec<Reading<'a>>>,
+    pub statistics_reads: BTreeMap<&'a str, Vec<CompletedRead<'a>>>,
 }
 
 impl<'a> Ledger<'a> {
-    pub fn of(history: &'a History) -> Ledger<'a> {
+    pub fn from_history(history: &'a History) -> Ledger<'a> {
         let mut ledger = Ledger::default();
         for (invocation, completion) in history.pairs() {
-            ledger.record(Attempt {
+            ledger.record_attempt(Attempt {
                 invocation,
                 completion,
             });
         }
         for order in ledger.orders.values_mut() {
-            order.evidence.sort_by_key(|found| found.completion.index);
+            order
+                .evidence
+                .sort_by_key(|evidence| evidence.completion.index);
         }
         ledger
     }
 
-    fn record(&mut self, attempt: Attempt<'a>) {
+    fn record_attempt(&mut self, attempt: Attempt<'a>) {
         let value = &attempt.invocation.value;
-        let reading = attempt.answer().map(|completion| Reading {
+        let read = attempt.ok_completion().map(|completion| CompletedRead {
             invocation: attempt.invocation,
             completion,
         });
         match &*attempt.invocation.f {
             "restock" => {
                 let restock = Restock {
-                    product: text(value, "product"),
-                    quantity: number(value, "quantity"),
-                    requests: Requests::default(),
+                    product: string_field(value, "product"),
+                    quantity: integer_field(value, "quantity"),
+                    attempts: Attempts::default(),
                 };
-                let id = text(value, "restock");
-                let recorded = self.restocks.entry(id).or_insert(restock);
-                recorded.requests.0.push(attempt);
+                let id = string_field(value, "restock");
+                let entry = self.restocks.entry(id).or_insert(restock);
+                entry.attempts.0.push(attempt);
             }
             "order" => {
-                let order = self.orders.entry(text(value, "order")).or_default();
+                let order = self.orders.entry(string_field(value, "order")).or_default();
                 if order.lines.is_empty() {
-                    order.lines = lines(value);
+                    order.lines = parse_lines(value);
                 }
-                order.requests.0.push(attempt);
+                order.attempts.0.push(attempt);
                 order.record_evidence(attempt);
             }
             "pay" => self.record_payment(attempt),
             "status" => {
-                let order = self.orders.entry(text(value, "order")).or_default();
-                order.statuses.extend(reading);
+                let order = self.orders.entry(string_field(value, "order")).or_default();
+                order.status_reads.extend(read);
                 order.record_evidence(attempt);
             }
             "stock" => {
-                let readings = self.stocks.entry(text(value, "product")).or_default();
-                readings.extend(reading);
+                let reads = self
+                    .stock_reads
+                    .entry(string_field(value, "product"))
+                    .or_default();
+                reads.extend(read);
             }
             "statistics" => {
-                let readings = self.statistics.entry(text(value, "product")).or_default();
-                readings.extend(reading);
+                let reads = self
+                    .statistics_reads
+                    .entry(string_field(value, "product"))
+                    .or_default();
+                reads.extend(read);
             }
             _ => {}
         }
@@ -231,12 +245,12 @@ impl<'a> Ledger<'a> {
 
     fn record_payment(&mut self, attempt: Attempt<'a>) {
         let value = &attempt.invocation.value;
-        let (id, order_id) = (text(value, "payment"), text(value, "order"));
+        let (id, order_id) = (string_field(value, "payment"), string_field(value, "order"));
         let payment = self.payments.entry(id).or_insert_with(|| Payment {
             order: order_id,
-            requests: Requests::default(),
+            attempts: Attempts::default(),
         });
-        payment.requests.0.push(attempt);
+        payment.attempts.0.push(attempt);
         let order = self.orders.entry(order_id).or_default();
         if !order.payments.contains(&id) {
             order.payments.push(id);
@@ -246,22 +260,26 @@ impl<'a> Ledger<'a> {
 
     /// Returns every product that appears in the history.
     pub fn products(&self) -> std::collections::BTreeSet<&'a str> {
-        let ordered = self.orders.values().flat_map(|order| &order.lines);
-        let restocked = self.restocks.values().map(|restock| restock.product);
-        let read = self.stocks.keys().chain(self.statistics.keys()).copied();
-        ordered
+        let order_lines = self.orders.values().flat_map(|order| &order.lines);
+        let restocked_products = self.restocks.values().map(|restock| restock.product);
+        let read_products = self
+            .stock_reads
+            .keys()
+            .chain(self.statistics_reads.keys())
+            .copied();
+        order_lines
             .map(|line| line.product)
-            .chain(restocked)
-            .chain(read)
+            .chain(restocked_products)
+            .chain(read_products)
             .collect()
     }
 }
 
 impl<'a> Order<'a> {
-    /// Records the decision that the attempt's reply shows, if any.
+    /// If the attempt's reply shows that the order was accepted or rejected, records the reply as evidence.
     fn record_evidence(&mut self, attempt: Attempt<'a>) {
-        let evidence = attempt.answer().and_then(|completion| {
-            let decision = match status(completion) {
+        let evidence = attempt.ok_completion().and_then(|completion| {
+            let decision = match reply_status(completion) {
                 "accepted" | "paid" => Decision::Accepted,
                 "rejected" => Decision::Rejected,
                 _ => return None,
@@ -276,11 +294,11 @@ impl<'a> Order<'a> {
 }
 
 /// Returns the status in a reply.
-pub(super) fn status(answer: &Operation) -> &str {
-    text(&answer.value, "status")
+pub(super) fn reply_status(reply: &Operation) -> &str {
+    string_field(&reply.value, "status")
 }
 
-fn lines(value: &Value) -> Vec<Line<'_>> {
+fn parse_lines(value: &Value) -> Vec<Line<'_>> {
     let lines = value.get("lines").and_then(Value::as_seq);
     let lines = lines.unwrap_or_default().iter();
     lines

@@ -1,33 +1,33 @@
 //! An exact linearizability check for individual orders and products.
 //!
-//! The bounds of [`stock`](super::stock) and the rules of [`decisions`](super::decisions) examine one reply at a time,
-//! and give each anomaly a specific name. Some replies are only contradictory in combination. This module therefore
-//! searches for a linearization of each order, and of each product whose operations all have known outcomes.
+//! The modules [`stock`](super::stock) and [`decisions`](super::decisions) examine one reply at a time, and give each
+//! anomaly a specific name. However, some replies are contradictory only in combination. This module therefore searches
+//! for a linearization of each order, and of each product whose operations all have known outcomes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::ledger::{Attempt, Decision, Ledger, Order, status};
+use super::ledger::{Attempt, Decision, Ledger, Order, reply_status};
 use crate::check::findings::{Example, Findings};
 use crate::check::object::{Call, Model, Outcome, linearize};
 use crate::history::Operation;
-use crate::workload::findings::{example_at, text};
+use crate::workload::findings::{example_at, string_field};
 
 /// The maximum number of configurations to explore per order or product.
-const BUDGET: usize = 50_000;
+const MAX_CONFIGURATIONS: usize = 50_000;
 
 /// An operation on the stock of one product.
 #[derive(Clone, Copy, Debug)]
 enum StockOp {
     Restock(i64),
     Sell(i64),
-    Refuse(i64),
+    Reject(i64),
     Read(i64),
 }
 
-/// The stock of one product.
-struct Stock;
+/// The sequential specification of one product's stock.
+struct StockModel;
 
-impl Model for Stock {
+impl Model for StockModel {
     type State = i64;
     type Op = StockOp;
 
@@ -38,22 +38,22 @@ impl Model for Stock {
     fn step(&self, &stock: &i64, op: &StockOp) -> Vec<i64> {
         let next = match *op {
             StockOp::Restock(quantity) => Some(stock + quantity),
-            StockOp::Sell(quantity) => Some(stock - quantity).filter(|left| *left >= 0),
-            StockOp::Refuse(quantity) => Some(stock).filter(|stock| *stock < quantity),
+            StockOp::Sell(quantity) => Some(stock - quantity).filter(|remaining| *remaining >= 0),
+            StockOp::Reject(quantity) => Some(stock).filter(|stock| *stock < quantity),
             StockOp::Read(observed) => Some(stock).filter(|stock| *stock == observed),
         };
         next.into_iter().collect()
     }
 }
 
-/// Reports products whose operations are not linearizable.
-pub(super) fn products(found: &mut Findings, ledger: &Ledger<'_>) {
+/// Reports every product whose history is not linearizable.
+pub(super) fn check_products(findings: &mut Findings, ledger: &Ledger<'_>) {
     let mut examples: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
-    for (product, (calls, answers)) in stock_calls(ledger) {
-        if let Outcome::Stuck(stuck) = linearize(&Stock, &calls, BUDGET) {
-            let (anomaly, description) = match calls[stuck].op {
+    for (product, (calls, replies)) in stock_calls(ledger) {
+        if let Outcome::Stuck(stuck_index) = linearize(&StockModel, &calls, MAX_CONFIGURATIONS) {
+            let (anomaly, description) = match calls[stuck_index].op {
                 StockOp::Sell(quantity) => ("oversold", format!("an order for {quantity}")),
-                StockOp::Refuse(quantity) => (
+                StockOp::Reject(quantity) => (
                     "unjustified-rejection",
                     format!("the rejection of {quantity}"),
                 ),
@@ -65,12 +65,12 @@ pub(super) fn products(found: &mut Findings, ledger: &Ledger<'_>) {
                 }
             };
             let text = format!("no order of the operations on {product} explains {description}");
-            let example = example_at(answers[stuck], &text);
+            let example = example_at(replies[stuck_index], &text);
             examples.entry(anomaly).or_default().push(example);
         }
     }
     for (anomaly, examples) in examples {
-        found.add(
+        findings.add(
             anomaly,
             "the answers about a product contradict each other: it is not linearizable.",
             examples,
@@ -78,63 +78,64 @@ pub(super) fn products(found: &mut Findings, ledger: &Ledger<'_>) {
     }
 }
 
-type Calls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
+/// The calls on one product, and the reply to each call.
+type StockCalls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
 
-/// Returns the calls on each product whose operations all have known outcomes.
+/// Returns the calls on each product. A product is omitted if any of its operations has an unknown outcome.
 ///
 /// Rejections are included only if every order has a single line. Otherwise a rejection may be due to another line, or
 /// to another order's reservation.
-fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Calls<'a>> {
-    let mut products: BTreeMap<&str, Calls<'a>> = BTreeMap::new();
-    let mut excluded = Vec::new();
+fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
+    let mut products: BTreeMap<&str, StockCalls<'a>> = BTreeMap::new();
+    let mut excluded_products = Vec::new();
     let all_single_line = ledger.orders.values().all(|order| order.lines.len() <= 1);
-    let mut add = |product, op, invoked, answer: &'a Operation| {
-        let (calls, answers) = products.entry(product).or_default();
-        let returned = Some(answer.index);
+    let mut add_call = |product, op, invoked, reply: &'a Operation| {
+        let (calls, replies) = products.entry(product).or_default();
+        let returned = Some(reply.index);
         calls.push(Call {
             op,
             invoked,
             returned,
         });
-        answers.push(answer);
+        replies.push(reply);
     };
     for restock in ledger.restocks.values() {
-        let Some(first_invoked) = restock.requests.possible_from() else {
+        let Some(first_invocation) = restock.attempts.earliest_effect_index() else {
             continue;
         };
-        let answers = restock.requests.0.iter().filter_map(Attempt::answer);
-        match answers.min_by_key(|answer| answer.index) {
-            Some(answer) => {
+        let replies = restock.attempts.0.iter().filter_map(Attempt::ok_completion);
+        match replies.min_by_key(|reply| reply.index) {
+            Some(reply) => {
                 let op = StockOp::Restock(restock.quantity);
-                add(restock.product, op, first_invoked, answer);
+                add_call(restock.product, op, first_invocation, reply);
             }
-            None => excluded.push(restock.product),
+            None => excluded_products.push(restock.product),
         }
     }
     for order in ledger.orders.values() {
-        let Some(first_invoked) = order.requests.possible_from() else {
+        let Some(first_invocation) = order.attempts.earliest_effect_index() else {
             continue;
         };
         for line in &order.lines {
-            let Some(first) = order.evidence.first() else {
-                excluded.push(line.product);
+            let Some(evidence) = order.evidence.first() else {
+                excluded_products.push(line.product);
                 continue;
             };
-            let op = match first.decision {
+            let op = match evidence.decision {
                 Decision::Accepted => StockOp::Sell(line.quantity),
-                Decision::Rejected if all_single_line => StockOp::Refuse(line.quantity),
+                Decision::Rejected if all_single_line => StockOp::Reject(line.quantity),
                 Decision::Rejected => continue,
             };
-            add(line.product, op, first_invoked, first.completion);
+            add_call(line.product, op, first_invocation, evidence.completion);
         }
     }
-    for (product, readings) in &ledger.stocks {
-        for reading in readings {
-            let op = StockOp::Read(reading.number("stock"));
-            add(product, op, reading.invocation.index, reading.completion);
+    for (product, reads) in &ledger.stock_reads {
+        for read in reads {
+            let op = StockOp::Read(read.integer_field("stock"));
+            add_call(product, op, read.invocation.index, read.completion);
         }
     }
-    for product in excluded {
+    for product in excluded_products {
         products.remove(product);
     }
     products
@@ -144,12 +145,12 @@ fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Calls<'a>> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct OrderState<'a> {
     decision: Option<Decision>,
-    paid: Option<&'a str>,
-    /// Payments that came before the order.
-    held: BTreeSet<&'a str>,
+    captured_payment: Option<&'a str>,
+    /// The payments that arrived before the order, and are held until the order is decided.
+    held_payments: BTreeSet<&'a str>,
 }
 
-/// An operation on one order, with its answer if there is one.
+/// An operation on one order, with the result that the client observed, if any.
 #[derive(Clone, Copy, Debug)]
 enum OrderOp<'a> {
     Decide(Option<Decision>),
@@ -157,9 +158,10 @@ enum OrderOp<'a> {
     Read(&'a str, &'a str),
 }
 
-struct OneOrder<'a>(std::marker::PhantomData<&'a ()>);
+/// The sequential specification of one order.
+struct OrderModel<'a>(std::marker::PhantomData<&'a ()>);
 
-impl<'a> Model for OneOrder<'a> {
+impl<'a> Model for OrderModel<'a> {
     type State = OrderState<'a>;
     type Op = OrderOp<'a>;
 
@@ -169,25 +171,25 @@ impl<'a> Model for OneOrder<'a> {
 
     fn step(&self, state: &OrderState<'a>, op: &OrderOp<'a>) -> Vec<OrderState<'a>> {
         match *op {
-            OrderOp::Decide(answer) => {
+            OrderOp::Decide(reply) => {
                 let decisions = match state.decision {
                     Some(decision) => vec![decision],
                     None => vec![Decision::Accepted, Decision::Rejected],
                 };
-                let possible = decisions.into_iter();
-                possible
-                    .filter(|decision| answer.is_none_or(|answer| answer == *decision))
+                let candidates = decisions.into_iter();
+                candidates
+                    .filter(|decision| reply.is_none_or(|reply| reply == *decision))
                     .flat_map(|decision| state.clone().decide(decision))
                     .collect()
             }
-            OrderOp::Pay(payment, answer) => {
-                let (next, correct_answer) = state.clone().pay(payment);
-                let is_consistent = answer.is_none_or(|answer| answer == correct_answer);
+            OrderOp::Pay(payment, reply) => {
+                let (next, expected_reply) = state.clone().pay(payment);
+                let is_consistent = reply.is_none_or(|reply| reply == expected_reply);
                 is_consistent.then_some(next).into_iter().collect()
             }
             OrderOp::Read(observed, payment) => {
-                let is_consistent =
-                    state.status() == observed && state.paid.unwrap_or_default() == payment;
+                let is_consistent = state.status() == observed
+                    && state.captured_payment.unwrap_or_default() == payment;
                 is_consistent.then(|| state.clone()).into_iter().collect()
             }
         }
@@ -201,36 +203,39 @@ impl<'a> OrderState<'a> {
             return vec![self];
         }
         self.decision = Some(decision);
-        let held = std::mem::take(&mut self.held);
-        if decision == Decision::Rejected || held.is_empty() {
+        let held_payments = std::mem::take(&mut self.held_payments);
+        if decision == Decision::Rejected || held_payments.is_empty() {
             return vec![self];
         }
-        let paid_by = |payment| OrderState {
-            paid: Some(payment),
+        let with_captured_payment = |payment| OrderState {
+            captured_payment: Some(payment),
             ..self.clone()
         };
-        held.into_iter().map(paid_by).collect()
+        held_payments
+            .into_iter()
+            .map(with_captured_payment)
+            .collect()
     }
 
     /// Returns the state after a payment, and the status of the reply.
     fn pay(mut self, payment: &'a str) -> (OrderState<'a>, &'static str) {
-        let answer = match (self.decision, self.paid) {
+        let reply = match (self.decision, self.captured_payment) {
             (None, _) => {
-                self.held.insert(payment);
+                self.held_payments.insert(payment);
                 "held"
             }
             (Some(Decision::Rejected), _) => "refunded",
-            (Some(Decision::Accepted), Some(paid)) if paid != payment => "refunded",
+            (Some(Decision::Accepted), Some(captured_id)) if captured_id != payment => "refunded",
             (Some(Decision::Accepted), _) => {
-                self.paid = Some(payment);
+                self.captured_payment = Some(payment);
                 "paid"
             }
         };
-        (self, answer)
+        (self, reply)
     }
 
     fn status(&self) -> &'static str {
-        match (self.decision, self.paid) {
+        match (self.decision, self.captured_payment) {
             (None, _) => "unknown",
             (Some(Decision::Rejected), _) => "rejected",
             (Some(Decision::Accepted), None) => "accepted",
@@ -239,68 +244,74 @@ impl<'a> OrderState<'a> {
     }
 }
 
-/// Reports orders whose operations are not linearizable.
-pub(super) fn orders(found: &mut Findings, ledger: &Ledger<'_>) {
+/// Reports every order whose history is not linearizable.
+pub(super) fn check_orders(findings: &mut Findings, ledger: &Ledger<'_>) {
     let mut examples = Vec::new();
     for (id, order) in &ledger.orders {
-        let (calls, answers) = order_calls(ledger, order);
-        let model = OneOrder(std::marker::PhantomData);
-        if let Outcome::Stuck(stuck) = linearize(&model, &calls, BUDGET)
-            && let Some(answer) = answers[stuck]
+        let (calls, replies) = order_calls(ledger, order);
+        let model = OrderModel(std::marker::PhantomData);
+        if let Outcome::Stuck(stuck_index) = linearize(&model, &calls, MAX_CONFIGURATIONS)
+            && let Some(reply) = replies[stuck_index]
         {
-            let (node, status) = (text(&answer.value, "node"), status(answer));
+            let (node, status) = (string_field(&reply.value, "node"), reply_status(reply));
             let text = format!(
                 "no order of the operations on order {id} explains that {node} reported {status}"
             );
-            examples.push(example_at(answer, &text));
+            examples.push(example_at(reply, &text));
         }
     }
-    found.add(
+    findings.add(
         "stale-status",
         "the answers about an order contradict each other: it is not linearizable.",
         examples,
     );
 }
 
+/// The calls on one order, and the reply to each call that has one.
 type OrderCalls<'a> = (Vec<Call<OrderOp<'a>>>, Vec<Option<&'a Operation>>);
 
 fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
-    let (mut calls, mut answers) = (Vec::new(), Vec::new());
-    let mut add = |invoked, answer: Option<&'a Operation>, op| {
-        let returned = answer.map(|answer| answer.index);
+    let (mut calls, mut replies) = (Vec::new(), Vec::new());
+    let mut add_call = |invoked, reply: Option<&'a Operation>, op| {
+        let returned = reply.map(|reply| reply.index);
         calls.push(Call {
             op,
             invoked,
             returned,
         });
-        answers.push(answer);
+        replies.push(reply);
     };
-    for attempt in order.requests.possible() {
-        let answer = attempt.answer();
-        let decision = answer.map(|answer| match status(answer) {
+    for attempt in order.attempts.possibly_applied() {
+        let reply = attempt.ok_completion();
+        let decision = reply.map(|reply| match reply_status(reply) {
             "accepted" => Decision::Accepted,
             _ => Decision::Rejected,
         });
-        add(attempt.invoked(), answer, OrderOp::Decide(decision));
+        add_call(attempt.invocation_index(), reply, OrderOp::Decide(decision));
     }
     for payment in &order.payments {
-        for attempt in ledger.payments[payment].requests.possible() {
-            let (invoked, answer) = (attempt.invoked(), attempt.answer());
-            add(invoked, answer, OrderOp::Pay(payment, answer.map(status)));
-            if answer.is_some_and(|answer| status(answer) != "held") {
-                // The payment may have been held first, with the reply delayed until its order was decided.
-                add(invoked, answer, OrderOp::Pay(payment, None));
+        for attempt in ledger.payments[payment].attempts.possibly_applied() {
+            let (invoked, reply) = (attempt.invocation_index(), attempt.ok_completion());
+            add_call(
+                invoked,
+                reply,
+                OrderOp::Pay(payment, reply.map(reply_status)),
+            );
+            if reply.is_some_and(|reply| reply_status(reply) != "held") {
+                // The node may have held the payment, and delayed its reply until the order was decided. Add a second
+                // call to model that earlier step.
+                add_call(invoked, reply, OrderOp::Pay(payment, None));
             }
         }
     }
-    for reading in &order.statuses {
-        let (invoked_at, answer) = (reading.invocation.index, reading.completion);
-        let payment = text(&answer.value, "payment");
-        add(
-            invoked_at,
-            Some(answer),
-            OrderOp::Read(status(answer), payment),
+    for read in &order.status_reads {
+        let (invocation_index, reply) = (read.invocation.index, read.completion);
+        let payment = string_field(&reply.value, "payment");
+        add_call(
+            invocation_index,
+            Some(reply),
+            OrderOp::Read(reply_status(reply), payment),
         );
     }
-    (calls, answers)
+    (calls, replies)
 }

@@ -1,11 +1,12 @@
 //! The orders checker.
 //!
-//! [`ledger`] indexes the history by ID, and [`movements`] derives bounds on the stock at every moment. The checks are:
+//! Module [`ledger`] indexes the history by ID, and module [`movements`] derives bounds on the stock at every point in
+//! the history. The remaining modules check these properties:
 //!
-//! - [`stock`] and [`readings`]: decisions and reads stay within those bounds.
+//! - [`stock`] and [`readings`]: order decisions and stock reads are consistent with the stock bounds.
 //! - [`decisions`]: acknowledged decisions and payments are visible and final.
 //! - [`agreement`]: all nodes agree at the end.
-//! - [`linear`]: where all outcomes are known, a linearization exists.
+//! - [`linear`]: each order is linearizable, and so is each product whose operations all have known outcomes.
 
 mod agreement;
 mod decisions;
@@ -22,9 +23,9 @@ mod tests;
 
 use std::time::Duration;
 
-use self::decisions::Contradictions;
+use self::decisions::OrderAnomalies;
 use self::ledger::{Decision, Ledger};
-use self::movements::Movements;
+use self::movements::StockTotals;
 pub use self::stock::Oversold;
 use crate::chart::{Chart, Mark, Series};
 use crate::check::Figure;
@@ -32,9 +33,11 @@ use crate::check::findings::Findings;
 use crate::history::{History, Kind};
 use crate::trace::{fault_intervals, latencies};
 use crate::workload::Settings;
-use crate::workload::findings::{Meanings, Report, analysis_by_report, optional};
+use crate::workload::findings::{
+    AnomalyCatalog, Report, impl_analysis_from_report, optional_metric,
+};
 
-const MEANINGS: Meanings = Meanings::of("orders");
+const CATALOG: AnomalyCatalog = AnomalyCatalog::for_workload("orders");
 
 /// The result of the orders checker.
 #[derive(Clone, Debug)]
@@ -45,51 +48,55 @@ pub struct OrdersAnalysis {
 
 /// Checks a history of the orders workload.
 pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
-    let ledger = Ledger::of(history);
-    let movements = Movements::of(&ledger);
-    let mut found = Findings::default();
-    found.add_malformed_replies(history);
-    let oversold = stock::oversold(&mut found, &ledger, &movements);
-    let contradictions = Contradictions::of(&ledger);
-    let orders_are_consistent = contradictions.is_empty();
-    contradictions.report(&mut found);
-    readings::stock(&mut found, &ledger, &movements);
-    stock::unjustified_rejections(&mut found, &ledger, &movements);
-    agreement::check(&mut found, history, &ledger);
-    readings::statistics(&mut found, &ledger, &movements);
+    let ledger = Ledger::from_history(history);
+    let totals = StockTotals::per_product(&ledger);
+    let mut findings = Findings::default();
+    findings.add_malformed_replies(history);
+    let oversold = stock::report_oversold(&mut findings, &ledger, &totals);
+    let order_anomalies = OrderAnomalies::find(&ledger);
+    let orders_are_consistent = order_anomalies.is_empty();
+    order_anomalies.report(&mut findings);
+    readings::check_stock_reads(&mut findings, &ledger, &totals);
+    stock::report_unjustified_rejections(&mut findings, &ledger, &totals);
+    agreement::check(&mut findings, history, &ledger);
+    readings::check_final_statistics(&mut findings, &ledger, &totals);
     // Skip the linearizability searches if the simpler checks have already found an anomaly.
     if orders_are_consistent {
-        linear::orders(&mut found, &ledger);
+        linear::check_orders(&mut findings, &ledger);
     }
-    if found.all().is_empty() {
-        linear::products(&mut found, &ledger);
+    if findings.all().is_empty() {
+        linear::check_products(&mut findings, &ledger);
     }
-    let decided = |decision| {
+    let count_orders = |decision| {
         let orders = ledger.orders.values();
         orders
-            .filter(|order| order.decided(decision).is_some())
+            .filter(|order| order.evidence_for(decision).is_some())
             .count()
     };
-    let (accepted, rejected) = (decided(Decision::Accepted), decided(Decision::Rejected));
+    let (accepted_count, rejected_count) = (
+        count_orders(Decision::Accepted),
+        count_orders(Decision::Rejected),
+    );
     // A history without sales does not test overselling.
-    let untested = (accepted == 0).then(|| {
-        format!("no order was accepted ({rejected} were rejected): nothing was sold, so nothing was tested")
+    let untested_reason = (accepted_count == 0).then(|| {
+        format!("no order was accepted ({rejected_count} were rejected): nothing was sold, so nothing was tested")
     });
     let latencies = history.ok_latencies(Some("order"));
-    let latency = |name: &str, quantile| optional(name, latencies.quantile_ms(quantile));
-    let mut report = Report::new(&found, untested, charts(history, &ledger));
-    report.figures = vec![
+    let latency_metric =
+        |name: &str, quantile| optional_metric(name, latencies.quantile_ms(quantile));
+    let mut report = Report::new(&findings, untested_reason, charts(history, &ledger));
+    report.metrics = vec![
         Figure::new("orders-per-second", orders_per_second(history)),
-        Figure::new("accepted", accepted as f64),
-        Figure::new("rejected", rejected as f64),
-        latency("order-median-ms", 0.5),
-        latency("order-p99-ms", 0.99),
-        Figure::new("anomaly-kinds", found.all().len() as f64),
+        Figure::new("accepted", accepted_count as f64),
+        Figure::new("rejected", rejected_count as f64),
+        latency_metric("order-median-ms", 0.5),
+        latency_metric("order-p99-ms", 0.99),
+        Figure::new("anomaly-kinds", findings.all().len() as f64),
     ];
     OrdersAnalysis { report, oversold }
 }
 
-analysis_by_report!(OrdersAnalysis, requires_complete_run: "no-final-answer");
+impl_analysis_from_report!(OrdersAnalysis, requires_complete_run: "no-final-answer");
 
 impl OrdersAnalysis {
     /// Returns the first product that was oversold.
@@ -100,14 +107,15 @@ impl OrdersAnalysis {
 
 /// Returns the number of answered orders per second of the main phase.
 fn orders_per_second(history: &History) -> f64 {
-    let main = || history.clients().filter(|op| !op.is_final());
-    let end = main().map(|op| op.time).max().unwrap_or_default();
-    let orders = main()
+    let main_phase_ops = || history.clients().filter(|op| !op.is_final());
+    let end = main_phase_ops().map(|op| op.time).max().unwrap_or_default();
+    let order_count = main_phase_ops()
         .filter(|op| op.f == "order" && op.kind == Kind::Ok)
         .count();
-    match end.is_zero() {
-        true => 0.0,
-        false => orders as f64 / end.as_secs_f64(),
+    if end.is_zero() {
+        0.0
+    } else {
+        order_count as f64 / end.as_secs_f64()
     }
 }
 
@@ -116,22 +124,22 @@ fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
     let mut series = Vec::new();
     for product in ledger.products() {
         let mut changes: Vec<(Duration, i64)> = Vec::new();
-        let time_of = |at: usize| history.get(at).map(|op| op.time).unwrap_or_default();
+        let time_of = |index: usize| history.get(index).map(|op| op.time).unwrap_or_default();
         for restock in ledger.restocks.values().filter(|r| r.product == product) {
-            let at = restock.requests.answered_at();
-            changes.extend(at.map(|at| (time_of(at), restock.quantity)));
+            let index = restock.attempts.first_reply_index();
+            changes.extend(index.map(|index| (time_of(index), restock.quantity)));
         }
         for order in ledger.orders.values() {
             for line in order.lines.iter().filter(|line| line.product == product) {
-                let at = order.decided_as(Decision::Accepted);
-                changes.extend(at.map(|at| (time_of(at), -line.quantity)));
+                let index = order.decision_index(Decision::Accepted);
+                changes.extend(index.map(|index| (time_of(index), -line.quantity)));
             }
         }
         changes.sort();
         let mut stock = 0;
-        let points = changes.into_iter().map(|(at, change)| {
+        let points = changes.into_iter().map(|(time, change)| {
             stock += change;
-            (at, stock as f64)
+            (time, stock as f64)
         });
         series.push(Series {
             name: product.to_owned(),
@@ -140,7 +148,7 @@ fn charts(history: &History, ledger: &Ledger<'_>) -> Vec<Chart> {
         });
     }
     let rejections = ledger.orders.iter().filter_map(|(id, order)| {
-        let rejection = order.decided(Decision::Rejected)?;
+        let rejection = order.evidence_for(Decision::Rejected)?;
         Some(Mark {
             at: rejection.completion.time,
             label: format!("order {id} rejected"),

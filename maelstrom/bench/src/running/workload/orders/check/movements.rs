@@ -1,19 +1,20 @@
 //! Computes bounds on each product's stock at any moment.
 //!
-//! Between its first request and its first reply, an operation may or may not have taken effect. The lower bound is
-//! therefore certain restocks minus possible orders, and the upper bound is possible restocks minus certain orders.
-//! Both are prefix sums over the history.
+//! Between its first request and its first reply, an operation is *possible*: it may or may not have taken effect.
+//! After a successful reply, it is also *certain*. The lower bound on the stock is the certain restocks minus the
+//! possible sales. The upper bound is the possible restocks minus the certain sales. All four quantities are prefix
+//! sums over the history.
 
 use std::collections::BTreeMap;
 
-use super::ledger::{Decision, Ledger, Line, Moment, Reading};
+use super::ledger::{CompletedRead, Decision, HistoryIndex, Ledger, Line};
 
 /// A running total, indexed by position in the history.
 #[derive(Clone, Debug, Default)]
-pub(super) struct RunningTotal(Vec<(Moment, i64)>);
+pub(super) struct RunningTotal(Vec<(HistoryIndex, i64)>);
 
 impl RunningTotal {
-    fn of(mut changes: Vec<(Moment, i64)>) -> RunningTotal {
+    fn from_changes(mut changes: Vec<(HistoryIndex, i64)>) -> RunningTotal {
         changes.sort();
         let mut sum = 0;
         for (_, change) in &mut changes {
@@ -23,122 +24,139 @@ impl RunningTotal {
         RunningTotal(changes)
     }
 
-    fn before(&self, moment: Moment) -> i64 {
-        let count = self.0.partition_point(|(at, _)| *at < moment);
+    fn total_before(&self, index: HistoryIndex) -> i64 {
+        let count = self.0.partition_point(|(position, _)| *position < index);
         count.checked_sub(1).map_or(0, |last| self.0[last].1)
     }
 }
 
-/// A quantity for which a running total is kept.
+/// The quantities that have a running total. Restocks and sales are counted in units of the product.
 #[derive(Clone, Copy)]
-pub(super) enum Flow {
-    RestocksPossible,
-    RestocksCertain,
-    SalesPossible,
-    SalesCertain,
-    OrdersPossible,
-    OrdersCertain,
-    /// The quantity requested by orders that may have reached the shop, whatever their outcome.
+pub(super) enum Quantity {
+    PossibleRestocks,
+    CertainRestocks,
+    PossibleSales,
+    CertainSales,
+    PossibleOrders,
+    CertainOrders,
+    /// The quantity requested by all orders that may have been processed, whether they were accepted or not.
     Demand,
     /// The part of the demand that is known to have been rejected.
-    DemandRejected,
+    RejectedDemand,
 }
 
-/// The running total of each [`Flow`] for one product.
+/// The running total of each [`Quantity`] for one product.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Movements([RunningTotal; 8]);
+pub(super) struct StockTotals([RunningTotal; 8]);
 
-impl Movements {
-    /// Returns the movements of every product.
-    pub fn of<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, Movements> {
-        let mut changes: BTreeMap<&str, [Vec<(Moment, i64)>; 8]> = BTreeMap::new();
-        let mut add_change = |product, flow: Flow, at: Option<Moment>, change| {
+impl StockTotals {
+    /// Computes the running totals for every product.
+    pub fn per_product<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockTotals> {
+        let mut changes: BTreeMap<&str, [Vec<(HistoryIndex, i64)>; 8]> = BTreeMap::new();
+        let mut add_change = |product, kind: Quantity, position: Option<HistoryIndex>, change| {
             let changes: &mut [Vec<_>; 8] = changes.entry(product).or_default();
-            changes[flow as usize].extend(at.map(|at| (at, change)));
+            changes[kind as usize].extend(position.map(|position| (position, change)));
         };
         for restock in ledger.restocks.values() {
             let (product, quantity) = (restock.product, restock.quantity);
-            let (first_invoked, answered) = (
-                restock.requests.possible_from(),
-                restock.requests.answered_at(),
+            let (first_invocation, first_reply) = (
+                restock.attempts.earliest_effect_index(),
+                restock.attempts.first_reply_index(),
             );
-            add_change(product, Flow::RestocksPossible, first_invoked, quantity);
-            add_change(product, Flow::RestocksCertain, answered, quantity);
+            add_change(
+                product,
+                Quantity::PossibleRestocks,
+                first_invocation,
+                quantity,
+            );
+            add_change(product, Quantity::CertainRestocks, first_reply, quantity);
         }
         for order in ledger.orders.values() {
-            let first_invoked = order.requests.possible_from();
-            let possible = first_invoked.filter(|_| order.may_be_accepted());
-            let certain = order.decided_as(Decision::Accepted);
-            let rejected = order
-                .decided_as(Decision::Rejected)
-                .filter(|_| first_invoked.is_some());
+            let first_invocation = order.attempts.earliest_effect_index();
+            let possible_since = first_invocation.filter(|_| order.may_be_accepted());
+            let certain_since = order.decision_index(Decision::Accepted);
+            let rejected_since = order
+                .decision_index(Decision::Rejected)
+                .filter(|_| first_invocation.is_some());
             for &Line { product, quantity } in &order.lines {
-                add_change(product, Flow::SalesPossible, possible, quantity);
-                add_change(product, Flow::SalesCertain, certain, quantity);
-                add_change(product, Flow::OrdersPossible, possible, 1);
-                add_change(product, Flow::OrdersCertain, certain, 1);
-                add_change(product, Flow::Demand, first_invoked, quantity);
-                add_change(product, Flow::DemandRejected, rejected, quantity);
+                add_change(product, Quantity::PossibleSales, possible_since, quantity);
+                add_change(product, Quantity::CertainSales, certain_since, quantity);
+                add_change(product, Quantity::PossibleOrders, possible_since, 1);
+                add_change(product, Quantity::CertainOrders, certain_since, 1);
+                add_change(product, Quantity::Demand, first_invocation, quantity);
+                add_change(product, Quantity::RejectedDemand, rejected_since, quantity);
             }
         }
         let totals = changes.into_iter();
         totals
-            .map(|(product, changes)| (product, Movements(changes.map(RunningTotal::of))))
+            .map(|(product, changes)| {
+                (
+                    product,
+                    StockTotals(changes.map(RunningTotal::from_changes)),
+                )
+            })
             .collect()
     }
 
-    /// Returns the total of the changes before a moment.
-    pub fn before(&self, moment: Moment, flow: Flow) -> i64 {
-        self.0[flow as usize].before(moment)
+    /// Returns the total of one quantity just before the history entry at `index`.
+    pub fn total_before(&self, index: HistoryIndex, kind: Quantity) -> i64 {
+        self.0[kind as usize].total_before(index)
     }
 
     /// Returns the minimum and maximum stock that a read can return.
-    fn bounds(&self, reading: &Reading<'_>) -> (i64, i64) {
-        let (begin, end) = (reading.invocation.index, reading.completion.index);
-        let least =
-            self.before(begin, Flow::RestocksCertain) - self.before(end, Flow::SalesPossible);
-        let most =
-            self.before(end, Flow::RestocksPossible) - self.before(begin, Flow::SalesCertain);
-        (least.max(0), most)
+    fn stock_bounds(&self, read: &CompletedRead<'_>) -> (i64, i64) {
+        let (start, end) = (read.invocation.index, read.completion.index);
+        let min = self.total_before(start, Quantity::CertainRestocks)
+            - self.total_before(end, Quantity::PossibleSales);
+        let max = self.total_before(end, Quantity::PossibleRestocks)
+            - self.total_before(start, Quantity::CertainSales);
+        (min.max(0), max)
     }
 
-    /// Returns the minimum stock during an interval, assuming that every concurrent order took its full quantity. The
-    /// order being checked, whose quantity is `own`, is excluded.
-    pub fn least_within(&self, begin: Moment, end: Moment, own: i64) -> i64 {
-        let taken = self.before(end, Flow::Demand) - self.before(begin, Flow::DemandRejected) - own;
-        self.before(begin, Flow::RestocksCertain) - taken
+    /// Returns the minimum stock between `start` and `end`, assuming that every concurrent order took its full
+    /// quantity. The order under test, which requested `own_quantity`, is not counted.
+    pub fn min_stock_between(
+        &self,
+        start: HistoryIndex,
+        end: HistoryIndex,
+        own_quantity: i64,
+    ) -> i64 {
+        let competing_demand = self.total_before(end, Quantity::Demand)
+            - self.total_before(start, Quantity::RejectedDemand)
+            - own_quantity;
+        self.total_before(start, Quantity::CertainRestocks) - competing_demand
     }
 
     /// Returns the minimum and maximum of each counter in a final statistics read.
-    pub fn statistics_bounds(&self, reading: &Reading<'_>) -> [(&'static str, i64, i64); 2] {
-        let (begin, end) = (reading.invocation.index, reading.completion.index);
+    pub fn statistics_bounds(&self, read: &CompletedRead<'_>) -> [(&'static str, i64, i64); 2] {
+        let (start, end) = (read.invocation.index, read.completion.index);
         let bounds = |name, certain, possible| {
             (
                 name,
-                self.before(begin, certain),
-                self.before(end, possible),
+                self.total_before(start, certain),
+                self.total_before(end, possible),
             )
         };
         [
-            bounds("orders", Flow::OrdersCertain, Flow::OrdersPossible),
-            bounds("sold", Flow::SalesCertain, Flow::SalesPossible),
+            bounds("orders", Quantity::CertainOrders, Quantity::PossibleOrders),
+            bounds("sold", Quantity::CertainSales, Quantity::PossibleSales),
         ]
     }
 }
 
-/// If a read is out of bounds, returns its stock, a description of the bounds, and the bounds. Otherwise returns
-/// `None`.
-pub(super) fn out_of_bounds(
-    movements: &BTreeMap<&str, Movements>,
+/// Checks a stock read against its bounds. Returns `None` if the read is within them. Otherwise returns the stock that
+/// was read, a description of the bounds, and the bounds themselves.
+pub(super) fn find_bounds_violation(
+    totals_by_product: &BTreeMap<&str, StockTotals>,
     product: &str,
-    reading: &Reading<'_>,
+    read: &CompletedRead<'_>,
 ) -> Option<(i64, String, (i64, i64))> {
-    let (moves, stock) = (movements.get(product), reading.number("stock"));
-    let (least, most) = moves.map_or((0, 0), |moves| moves.bounds(reading));
-    let range = match (least == most, least > most) {
-        (true, _) => format!("it must be {least}"),
-        (false, false) => format!("it must be between {least} and {most}"),
+    let (product_totals, stock) = (totals_by_product.get(product), read.integer_field("stock"));
+    let (min, max) = product_totals.map_or((0, 0), |totals| totals.stock_bounds(read));
+    let description = match (min == max, min > max) {
+        (true, _) => format!("it must be {min}"),
+        (false, false) => format!("it must be between {min} and {max}"),
         (false, true) => "no value is possible".to_owned(),
     };
-    (!(least..=most).contains(&stock)).then_some((stock, range, (least, most)))
+    (!(min..=max).contains(&stock)).then_some((stock, description, (min, max)))
 }

@@ -1,67 +1,68 @@
-//! Checks the reads of stock and statistics.
+//! Checks the replies to `stock` and `statistics` requests.
 
 use std::collections::BTreeMap;
 
-use super::MEANINGS;
+use super::CATALOG;
 use super::ledger::{Decision, Ledger, Order};
-use super::movements::{Movements, out_of_bounds};
+use super::movements::{StockTotals, find_bounds_violation};
 use crate::check::findings::{Example, Findings, place};
 
-/// Reports stock reads that are outside the possible bounds. A wrong final read gets a more specific anomaly: units
-/// were lost, counted twice, or never released.
-pub(super) fn stock(
-    found: &mut Findings,
+/// Reports stock reads that are outside the possible bounds. An incorrect read in the final phase is reported as a more
+/// specific anomaly: units were lost, counted twice, or never released.
+pub(super) fn check_stock_reads(
+    findings: &mut Findings,
     ledger: &Ledger<'_>,
-    movements: &BTreeMap<&str, Movements>,
+    totals_by_product: &BTreeMap<&str, StockTotals>,
 ) {
     let mut by_anomaly: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
-    for (product, readings) in &ledger.stocks {
-        for reading in readings {
-            let Some((stock, range, bounds)) = out_of_bounds(movements, product, reading) else {
+    for (product, reads) in &ledger.stock_reads {
+        for read in reads {
+            let Some((stock, bounds_text, bounds)) =
+                find_bounds_violation(totals_by_product, product, read)
+            else {
                 continue;
             };
-            let (node, place) = (reading.node(), place(reading.completion));
+            let (node, location) = (read.node(), place(read.completion));
             let description =
-                format!("{node} reported a stock of {stock} for {product}, but {range}");
-            let (anomaly, text) = match reading.invocation.is_final() {
-                true => {
-                    let (anomaly, likely_cause) = explain(ledger, product, stock, bounds);
-                    (
-                        anomaly,
-                        format!("at the end {description}: {likely_cause} ({place})"),
-                    )
-                }
-                false => ("stock-out-of-bounds", format!("{description} ({place})")),
+                format!("{node} reported a stock of {stock} for {product}, but {bounds_text}");
+            let (anomaly, text) = if read.invocation.is_final() {
+                let (anomaly, likely_cause) = diagnose_final_stock(ledger, product, stock, bounds);
+                (
+                    anomaly,
+                    format!("at the end {description}: {likely_cause} ({location})"),
+                )
+            } else {
+                ("stock-out-of-bounds", format!("{description} ({location})"))
             };
-            let operations = [reading.invocation.index, reading.completion.index];
+            let operations = [read.invocation.index, read.completion.index];
             let example = Example::new(text, operations);
             by_anomaly.entry(anomaly).or_default().push(example);
         }
     }
-    let order = [
+    let anomalies = [
         "counted-twice",
         "lost-restock",
         "leak",
         "stock-out-of-bounds",
     ];
-    MEANINGS.add_all(found, by_anomaly, &order);
+    CATALOG.report_all(findings, by_anomaly, &anomalies);
 }
 
 /// Returns the most likely anomaly behind a wrong final stock, and a description.
-fn explain(
+fn diagnose_final_stock(
     ledger: &Ledger<'_>,
     product: &str,
     stock: i64,
-    (least, most): (i64, i64),
+    (min, max): (i64, i64),
 ) -> (&'static str, String) {
     let restocks = || {
         let restocks = ledger.restocks.iter();
         restocks.filter(|(_, restock)| restock.product == product)
     };
-    if stock > most {
-        let surplus = stock - most;
+    if stock > max {
+        let surplus = stock - max;
         let duplicate = restocks()
-            .find(|(_, restock)| restock.requests.are_repeated() && restock.quantity == surplus);
+            .find(|(_, restock)| restock.attempts.has_retries() && restock.quantity == surplus);
         return match duplicate {
             Some((id, _)) => (
                 "counted-twice",
@@ -70,20 +71,20 @@ fn explain(
             None => ("leak", format!("{surplus} too many")),
         };
     }
-    let deficit = least - stock;
+    let deficit = min - stock;
     let matches_deficit = |order: &Order<'_>| {
         let mut lines = order.lines.iter();
         lines.any(|line| line.product == product && line.quantity == deficit)
     };
     let duplicate = ledger.orders.iter().find(|(_, order)| {
-        order.requests.are_repeated()
-            && order.decided(Decision::Accepted).is_some()
+        order.attempts.has_retries()
+            && order.evidence_for(Decision::Accepted).is_some()
             && matches_deficit(order)
     });
-    let lost = restocks().find(|(_, restock)| {
-        restock.quantity == deficit && restock.requests.answered_at().is_some()
+    let lost_restock = restocks().find(|(_, restock)| {
+        restock.quantity == deficit && restock.attempts.first_reply_index().is_some()
     });
-    match (lost, duplicate) {
+    match (lost_restock, duplicate) {
         (Some((id, _)), _) => (
             "lost-restock",
             format!("{deficit} too few, which equals the acknowledged restock {id}"),
@@ -97,35 +98,35 @@ fn explain(
 }
 
 /// Reports final statistics that do not match the accepted orders.
-pub(super) fn statistics(
-    found: &mut Findings,
+pub(super) fn check_final_statistics(
+    findings: &mut Findings,
     ledger: &Ledger<'_>,
-    movements: &BTreeMap<&str, Movements>,
+    totals_by_product: &BTreeMap<&str, StockTotals>,
 ) {
-    let no_movements = Movements::default();
+    let empty_totals = StockTotals::default();
     let mut examples = Vec::new();
-    for (product, readings) in &ledger.statistics {
-        let moves = movements.get(product).unwrap_or(&no_movements);
-        let readings = readings.iter();
-        for reading in readings.filter(|reading| reading.invocation.is_final()) {
-            for (name, least, most) in moves.statistics_bounds(reading) {
-                let count = reading.number(name);
-                if !(least..=most).contains(&count) {
-                    let (node, place) = (reading.node(), place(reading.completion));
-                    let expected = if least == most {
-                        least.to_string()
+    for (product, reads) in &ledger.statistics_reads {
+        let product_totals = totals_by_product.get(product).unwrap_or(&empty_totals);
+        let reads = reads.iter();
+        for read in reads.filter(|read| read.invocation.is_final()) {
+            for (name, min, max) in product_totals.statistics_bounds(read) {
+                let count = read.integer_field(name);
+                if !(min..=max).contains(&count) {
+                    let (node, location) = (read.node(), place(read.completion));
+                    let expected = if min == max {
+                        min.to_string()
                     } else {
-                        format!("between {least} and {most}")
+                        format!("between {min} and {max}")
                     };
                     examples.push(Example::new(
                         format!(
-                            "at the end {node} counted {count} {name} of {product}, but there were {expected} ({place})"
+                            "at the end {node} counted {count} {name} of {product}, but there were {expected} ({location})"
                         ),
-                        [reading.invocation.index, reading.completion.index],
+                        [read.invocation.index, read.completion.index],
                     ));
                 }
             }
         }
     }
-    MEANINGS.add(found, "wrong-statistics", examples);
+    CATALOG.report(findings, "wrong-statistics", examples);
 }

@@ -1,12 +1,12 @@
-//! Finds acceptances and rejections that contradict the bounds on a product's stock.
+//! Finds orders that were accepted without enough stock, or rejected despite enough stock.
 
 use std::collections::BTreeMap;
 
-use super::MEANINGS;
-use super::ledger::{Decision, Ledger, Line, Moment, Order};
-use super::movements::{Flow, Movements};
+use super::CATALOG;
+use super::ledger::{Decision, HistoryIndex, Ledger, Line, Order};
+use super::movements::{Quantity, StockTotals};
 use crate::check::findings::{Example, Findings, place};
-use crate::workload::findings::text;
+use crate::workload::findings::string_field;
 
 /// An oversold product, with the stock movements up to the point where it was oversold.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,22 +22,23 @@ pub struct Oversold {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Movement {
-    /// The index in the history of the restock's first request, or of the first reply that shows the order as accepted.
+    /// A history index. For a restock, it points to the first request. For an order, it points to the first reply that
+    /// shows the order as accepted.
     pub operation: usize,
     /// The change in stock.
     pub change: i64,
-    /// The id of the order; `None` for a restock.
+    /// The ID of the order, or `None` for a restock.
     pub order: Option<String>,
 }
 
 impl Oversold {
     /// Collects the stock movements of a product up to `end`.
-    fn until(end: Moment, product: &str, ledger: &Ledger<'_>) -> Oversold {
+    fn from_ledger(end: HistoryIndex, product: &str, ledger: &Ledger<'_>) -> Oversold {
         let restocks = ledger.restocks.values();
         let restocks = restocks.filter(|restock| restock.product == product);
         let restocks = restocks.filter_map(|restock| {
             Some(Movement {
-                operation: restock.requests.possible_from()?,
+                operation: restock.attempts.earliest_effect_index()?,
                 change: restock.quantity,
                 order: None,
             })
@@ -45,13 +46,13 @@ impl Oversold {
         let orders = ledger.orders.iter().filter_map(|(id, order)| {
             let lines = order.lines.iter().filter(|line| line.product == product);
             Some(Movement {
-                operation: order.decided_as(Decision::Accepted)?,
+                operation: order.decision_index(Decision::Accepted)?,
                 change: -lines.map(|line| line.quantity).sum::<i64>(),
                 order: Some((*id).to_owned()),
             })
         });
-        let moves = restocks.chain(orders);
-        let mut movements: Vec<Movement> = moves
+        let mut movements: Vec<Movement> = restocks
+            .chain(orders)
             .filter(|movement| movement.operation <= end && movement.change != 0)
             .collect();
         movements.sort_by_key(|movement| movement.operation);
@@ -62,56 +63,56 @@ impl Oversold {
     }
 }
 
-/// Reports products whose accepted orders exceed the largest quantity that can have been restocked. Returns the first
-/// such product.
-pub(super) fn oversold(
-    found: &mut Findings,
+/// Reports every product for which the accepted orders exceed the maximum quantity that could have been restocked.
+/// Returns the first such product.
+pub(super) fn report_oversold(
+    findings: &mut Findings,
     ledger: &Ledger<'_>,
-    movements: &BTreeMap<&str, Movements>,
+    totals_by_product: &BTreeMap<&str, StockTotals>,
 ) -> Option<Oversold> {
-    let mut acceptances: Vec<(&str, &str, &Order<'_>, Moment)> = Vec::new();
+    let mut acceptances: Vec<(&str, &str, &Order<'_>, HistoryIndex)> = Vec::new();
     for (id, order) in &ledger.orders {
-        if let Some(at) = order.decided_as(Decision::Accepted) {
+        if let Some(index) = order.decision_index(Decision::Accepted) {
             let products = order.lines.iter().map(|line| line.product);
-            acceptances.extend(products.map(|product| (product, *id, order, at)));
+            acceptances.extend(products.map(|product| (product, *id, order, index)));
         }
     }
-    acceptances.sort_by_key(|(product, _, _, at)| (*product, *at));
+    acceptances.sort_by_key(|(product, _, _, index)| (*product, *index));
     let mut examples: BTreeMap<&str, Example> = BTreeMap::new();
-    let mut previous: Option<(&str, &str, &Order<'_>)> = None;
-    let mut first: Option<Oversold> = None;
-    for (product, id, order, at) in acceptances {
-        let moves = &movements[product];
+    let mut previous_order: Option<(&str, &str, &Order<'_>)> = None;
+    let mut first_oversold: Option<Oversold> = None;
+    for (product, id, order, index) in acceptances {
+        let product_totals = &totals_by_product[product];
         let (sold, restocked) = (
-            moves.before(at + 1, Flow::SalesCertain),
-            moves.before(at, Flow::RestocksPossible),
+            product_totals.total_before(index + 1, Quantity::CertainSales),
+            product_totals.total_before(index, Quantity::PossibleRestocks),
         );
         if sold > restocked && !examples.contains_key(product) {
             let mut text = format!(
                 "{product} had been restocked with at most {restocked} units when {sold} were sold: {}",
                 describe_acceptance(id, order, product)
             );
-            let mut operations = vec![at];
-            if let Some((_, id, order)) = previous.filter(|(other, _, _)| *other == product) {
+            let mut operations = vec![index];
+            if let Some((_, id, order)) = previous_order.filter(|(other, _, _)| *other == product) {
                 text += &format!("; before it, {}", describe_acceptance(id, order, product));
-                operations.extend(order.decided_as(Decision::Accepted));
+                operations.extend(order.decision_index(Decision::Accepted));
             }
             examples.insert(product, Example::new(text, operations));
-            first.get_or_insert_with(|| Oversold::until(at, product, ledger));
+            first_oversold.get_or_insert_with(|| Oversold::from_ledger(index, product, ledger));
         }
-        previous = Some((product, id, order));
+        previous_order = Some((product, id, order));
     }
-    MEANINGS.add(found, "oversold", examples.into_values().collect());
-    first
+    CATALOG.report(findings, "oversold", examples.into_values().collect());
+    first_oversold
 }
 
 fn describe_acceptance(id: &str, order: &Order<'_>, product: &str) -> String {
     let lines = order.lines.iter().filter(|line| line.product == product);
     let quantity: i64 = lines.map(|line| line.quantity).sum();
-    match order.decided(Decision::Accepted) {
+    match order.evidence_for(Decision::Accepted) {
         Some(evidence) => format!(
             "order {id} for {quantity} was accepted according to {} ({})",
-            text(&evidence.completion.value, "node"),
+            string_field(&evidence.completion.value, "node"),
             place(evidence.completion)
         ),
         None => format!("order {id} for {quantity}"),
@@ -119,34 +120,40 @@ fn describe_acceptance(id: &str, order: &Order<'_>, product: &str) -> String {
 }
 
 /// Reports rejected orders for which there must have been enough stock.
-pub(super) fn unjustified_rejections(
-    found: &mut Findings,
+pub(super) fn report_unjustified_rejections(
+    findings: &mut Findings,
     ledger: &Ledger<'_>,
-    movements: &BTreeMap<&str, Movements>,
+    totals_by_product: &BTreeMap<&str, StockTotals>,
 ) {
     let mut examples = Vec::new();
     for (id, order) in &ledger.orders {
-        let Some(rejection) = order.decided(Decision::Rejected) else {
+        let Some(rejection) = order.evidence_for(Decision::Rejected) else {
             continue;
         };
-        let Some(begin) = order.requests.possible_from() else {
+        let Some(start) = order.attempts.earliest_effect_index() else {
             continue;
         };
         let end = rejection.completion.index;
-        let least =
-            |line: &Line<'_>| movements[line.product].least_within(begin, end, line.quantity);
-        if !order.lines.is_empty() && order.lines.iter().all(|line| least(line) >= line.quantity) {
+        let min_stock = |line: &Line<'_>| {
+            totals_by_product[line.product].min_stock_between(start, end, line.quantity)
+        };
+        if !order.lines.is_empty()
+            && order
+                .lines
+                .iter()
+                .all(|line| min_stock(line) >= line.quantity)
+        {
             let lines = order.lines.iter().map(|line| {
-                let (Line { product, quantity }, least) = (line, least(line));
-                format!("{quantity} of {product} (at least {least} in stock)")
+                let (Line { product, quantity }, min) = (line, min_stock(line));
+                format!("{quantity} of {product} (at least {min} in stock)")
             });
             let lines = lines.collect::<Vec<_>>().join(" and ");
-            let place = place(rejection.completion);
+            let location = place(rejection.completion);
             examples.push(Example::new(
-                format!("order {id} was rejected, although there was always enough stock for {lines} ({place})"),
-                [begin, end],
+                format!("order {id} was rejected, although there was always enough stock for {lines} ({location})"),
+                [start, end],
             ));
         }
     }
-    MEANINGS.add(found, "unjustified-rejection", examples);
+    CATALOG.report(findings, "unjustified-rejection", examples);
 }

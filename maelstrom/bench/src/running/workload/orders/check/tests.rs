@@ -9,13 +9,13 @@ use eddy_judge::notation::history;
 /// unknown outcome, and `=> refused` is a definite failure. Process *i* uses node *i* modulo 3. The prefix `final`
 /// marks a final read.
 fn analyze(lines: &[&str]) -> OrdersAnalysis {
-    let text: String = lines.iter().map(|line| operation(line)).collect();
+    let text: String = lines.iter().map(|line| history_entries(line)).collect();
     let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
     check(&history(&text), &settings)
 }
 
-fn operation(line: &str) -> String {
-    let (line, is_final) = match line.strip_prefix("final ") {
+fn history_entries(line: &str) -> String {
+    let (line, final_flag) = match line.strip_prefix("final ") {
         Some(rest) => (rest, ":final? true"),
         None => (line, ""),
     };
@@ -48,12 +48,12 @@ fn operation(line: &str) -> String {
         _ => panic!("not an operation: {line}"),
     };
     let fields = format!("{fields} :node \"n{node}\"");
-    let invocation = format!("{process} invoke {f} {{{fields}}} {is_final}\n");
+    let invocation = format!("{process} invoke {f} {{{fields}}} {final_flag}\n");
     let completion = match answer {
-        None => format!("{process} info {f} {{{fields}}} {is_final} :error :net-timeout"),
+        None => format!("{process} info {f} {{{fields}}} {final_flag} :error :net-timeout"),
         Some("refused") => {
             format!(
-                "{process} fail {f} {{{fields}}} {is_final} :error [:temporarily-unavailable \"\"]"
+                "{process} fail {f} {{{fields}}} {final_flag} :error [:temporarily-unavailable \"\"]"
             )
         }
         Some(answer) => {
@@ -69,7 +69,7 @@ fn operation(line: &str) -> String {
                 (_, [status]) => format!(":status \"{status}\""),
                 _ => panic!("not an answer: {line}"),
             };
-            format!("{process} ok {f} {{{fields} {answer}}} {is_final}")
+            format!("{process} ok {f} {{{fields} {answer}}} {final_flag}")
         }
     };
     format!("{invocation}{completion}\n")
@@ -77,10 +77,14 @@ fn operation(line: &str) -> String {
 
 fn anomalies(lines: &[&str]) -> Vec<String> {
     let findings = analyze(lines).findings();
-    findings.into_iter().map(|found| found.anomaly).collect()
+    findings
+        .into_iter()
+        .map(|finding| finding.anomaly)
+        .collect()
 }
 
-/// Asserts that the history is valid. Adds an unrelated sale first, because a history without sales is undecided.
+/// Asserts that the history is valid. Adds an unrelated sale first, because the verdict for a history without sales is
+/// unknown.
 fn assert_valid(lines: &[&str]) {
     let sale = ["0 restock r0 p9 1 => ok", "0 order o0 p9:1 => accepted"];
     let analysis = analyze(&[&sale, lines].concat());
@@ -88,50 +92,50 @@ fn assert_valid(lines: &[&str]) {
 }
 
 #[test]
-fn selling_more_than_was_restocked_is_oversold() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
+fn overselling_is_detected() {
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     let second = "1 order o2 p0:3 => accepted";
-    assert_eq!(anomalies(&[shop[0], shop[1], second]), ["oversold"]);
-    assert_valid(&[shop[0], shop[1], "1 order o2 p0:2 => accepted"]);
+    assert_eq!(anomalies(&[prefix[0], prefix[1], second]), ["oversold"]);
+    assert_valid(&[prefix[0], prefix[1], "1 order o2 p0:2 => accepted"]);
     // A restock whose outcome is unknown may have happened.
-    assert_valid(&[shop[0], shop[1], "0 restock r2 p0 5", second]);
+    assert_valid(&[prefix[0], prefix[1], "0 restock r2 p0 5", second]);
     let refused = "0 restock r2 p0 5 => refused";
     assert_eq!(
-        anomalies(&[shop[0], shop[1], refused, second]),
+        anomalies(&[prefix[0], prefix[1], refused, second]),
         ["oversold"]
     );
 }
 
 #[test]
 fn repeated_order_counts_once() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:5 => accepted"];
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:5 => accepted"];
     assert_valid(&[
-        shop[0],
-        shop[1],
+        prefix[0],
+        prefix[1],
         "1 order o1 p0:5 => accepted",
         "2 stock p0 => 0",
     ]);
 }
 
 #[test]
-fn reading_below_or_above_what_is_possible_is_out_of_bounds() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:2 => accepted"];
-    assert_valid(&[shop[0], shop[1], "1 stock p0 => 3"]);
+fn stock_read_must_be_within_bounds() {
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:2 => accepted"];
+    assert_valid(&[prefix[0], prefix[1], "1 stock p0 => 3"]);
     for stock in ["2", "5", "-1"] {
-        let reading = format!("1 stock p0 => {stock}");
+        let read = format!("1 stock p0 => {stock}");
         assert_eq!(
-            anomalies(&[shop[0], shop[1], &reading]),
+            anomalies(&[prefix[0], prefix[1], &read]),
             ["stock-out-of-bounds"]
         );
     }
-    // An order of unknown outcome may have been accepted, or not.
-    let unknown = "0 order o2 p0:2";
+    // An order with an unknown outcome may or may not have been accepted.
+    let unknown_order = "0 order o2 p0:2";
     for stock in ["1", "3"] {
-        let reading = format!("1 stock p0 => {stock}");
-        assert_valid(&[shop[0], shop[1], unknown, &reading]);
+        let read = format!("1 stock p0 => {stock}");
+        assert_valid(&[prefix[0], prefix[1], unknown_order, &read]);
     }
     assert_eq!(
-        anomalies(&[shop[0], shop[1], unknown, "1 stock p0 => 0"]),
+        anomalies(&[prefix[0], prefix[1], unknown_order, "1 stock p0 => 0"]),
         ["stock-out-of-bounds"]
     );
 }
@@ -141,7 +145,7 @@ fn individually_valid_reads_may_contradict_each_other() {
     // The restock is concurrent with both reads. If the first read sees it, the second must too.
     let node = |n: u32, f: &str| format!("{{:product \"p0\" :node \"n{n}\" {f}}}");
     let restock = "{:restock \"r1\" :product \"p0\" :quantity 5 :node \"n0\"}";
-    let checked = |first: u32, second: u32| {
+    let analyze_with = |first: u32, second: u32| {
         let text = [
             "2 invoke order {:order \"o9\" :lines [[\"p1\" 1]] :node \"n2\"}".to_owned(),
             "2 ok order {:order \"o9\" :lines [[\"p1\" 1]] :status \"rejected\" :node \"n2\"}"
@@ -156,34 +160,37 @@ fn individually_valid_reads_may_contradict_each_other() {
         let settings = Settings::new(&Orders, vec!["n0".to_owned()]);
         check(&history(&text.join("\n")), &settings)
     };
-    assert!(checked(0, 5).findings().is_empty());
-    let findings = checked(5, 0).findings();
+    assert!(analyze_with(0, 5).findings().is_empty());
+    let findings = analyze_with(5, 0).findings();
     assert_eq!(findings[0].anomaly, "stock-out-of-bounds");
 }
 
 #[test]
-fn decision_is_final() {
+fn order_decision_must_not_change() {
     let order = "0 order o1 p0:3 => rejected";
     assert_valid(&[order, "1 order o1 p0:3 => rejected"]);
     let restock = "0 restock r1 p0 5 => ok";
-    let found = anomalies(&[order, restock, "1 order o1 p0:3 => accepted"]);
-    assert!(found.contains(&"decision-changed".to_owned()), "{found:?}");
+    let actual = anomalies(&[order, restock, "1 order o1 p0:3 => accepted"]);
+    assert!(
+        actual.contains(&"decision-changed".to_owned()),
+        "{actual:?}"
+    );
 }
 
 #[test]
 fn acknowledged_order_is_visible_to_later_and_final_reads() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
-    assert_valid(&[shop[0], shop[1], "1 status o1 => accepted"]);
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
+    assert_valid(&[prefix[0], prefix[1], "1 status o1 => accepted"]);
     assert_eq!(
-        anomalies(&[shop[0], shop[1], "1 status o1 => unknown"]),
+        anomalies(&[prefix[0], prefix[1], "1 status o1 => unknown"]),
         ["stale-status"]
     );
-    let found = anomalies(&[shop[0], shop[1], "final 1 status o1 => unknown"]);
-    assert!(found.contains(&"lost-order".to_owned()), "{found:?}");
-    // An order of unknown outcome may stay unknown.
+    let actual = anomalies(&[prefix[0], prefix[1], "final 1 status o1 => unknown"]);
+    assert!(actual.contains(&"lost-order".to_owned()), "{actual:?}");
+    // If the outcome of an order is unknown, its status may remain `unknown`.
     assert_valid(&[
-        shop[0],
-        shop[1],
+        prefix[0],
+        prefix[1],
         "0 order o2 p0:1",
         "1 status o2 => unknown",
     ]);
@@ -191,13 +198,13 @@ fn acknowledged_order_is_visible_to_later_and_final_reads() {
 
 #[test]
 fn captured_payment_is_visible_to_later_reads() {
-    let shop = [
+    let prefix = [
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3 => accepted",
         "0 pay o1 y1 => paid",
     ];
-    assert_valid(&[shop[0], shop[1], shop[2], "1 status o1 => paid y1"]);
-    let [a, b, c] = shop;
+    assert_valid(&[prefix[0], prefix[1], prefix[2], "1 status o1 => paid y1"]);
+    let [a, b, c] = prefix;
     assert_eq!(
         anomalies(&[a, b, c, "1 status o1 => accepted"]),
         ["stale-status"]
@@ -209,91 +216,100 @@ fn captured_payment_is_visible_to_later_reads() {
 }
 
 #[test]
-fn held_payment_takes_effect_with_its_order() {
-    let begin = ["0 restock r1 p0 5 => ok", "0 pay o1 y1 => held"];
+fn held_payment_is_captured_when_order_is_accepted() {
+    let prefix = ["0 restock r1 p0 5 => ok", "0 pay o1 y1 => held"];
     let order = "0 order o1 p0:3 => accepted";
     assert_valid(&[
-        begin[0],
-        begin[1],
+        prefix[0],
+        prefix[1],
         order,
         "1 status o1 => paid y1",
         "1 pay o1 y1 => paid",
     ]);
     assert_eq!(
-        anomalies(&[begin[0], begin[1], order, "final 1 status o1 => accepted"]),
+        anomalies(&[prefix[0], prefix[1], order, "final 1 status o1 => accepted"]),
         ["lost-payment"]
     );
     let rejected = "0 order o1 p0:6 => rejected";
-    assert_valid(&[begin[0], begin[1], rejected, "1 pay o1 y1 => refunded"]);
+    assert_valid(&[prefix[0], prefix[1], rejected, "1 pay o1 y1 => refunded"]);
 }
 
-/// Payment y1 is invoked before the order and completes after it. Payment y2 is also held, but does not take effect.
+/// Payment y2 is held before the order arrives. Payment y1 may still be the one that is captured, but only if it was
+/// invoked before the order, so that it could have been held too.
 #[test]
-fn payment_may_be_held_until_its_answer() {
-    let before = ["0 restock r1 p0 5 => ok", "1 pay o1 y2 => held"].map(operation);
-    let order = operation("2 order o1 p0:3 => accepted");
-    let payment = operation("0 pay o1 y1 => paid");
-    let (invoked, paid) = payment.split_once('\n').expect("two entries");
-    let [restock, other] = &before;
+fn in_flight_payment_may_count_as_held() {
+    let prefix = ["0 restock r1 p0 5 => ok", "1 pay o1 y2 => held"].map(history_entries);
+    let order = history_entries("2 order o1 p0:3 => accepted");
+    let payment = history_entries("0 pay o1 y1 => paid");
+    let (invocation, completion) = payment.split_once('\n').expect("two entries");
+    let [restock, other_payment] = &prefix;
     let analyze = |text: &str| {
         let settings = Settings::new(&Orders, ["n0", "n1", "n2"].map(str::to_owned).to_vec());
         check(&history(text), &settings).verdict()
     };
-    let early = format!("{restock}{invoked}\n{other}{order}{paid}");
-    assert_ne!(analyze(&early), Verdict::Invalid);
-    let late = format!("{restock}{other}{order}{invoked}\n{paid}");
-    assert_eq!(analyze(&late), Verdict::Invalid);
+    let early_payment = format!("{restock}{invocation}\n{other_payment}{order}{completion}");
+    assert_ne!(analyze(&early_payment), Verdict::Invalid);
+    let late_payment = format!("{restock}{other_payment}{order}{invocation}\n{completion}");
+    assert_eq!(analyze(&late_payment), Verdict::Invalid);
 }
 
 #[test]
 fn payment_is_not_held_once_its_order_is_known() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     assert_eq!(
-        anomalies(&[shop[0], shop[1], "1 pay o1 y1 => held"]),
+        anomalies(&[prefix[0], prefix[1], "1 pay o1 y1 => held"]),
         ["stale-status"]
     );
     assert_valid(&[
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3",
         "1 pay o1 y1 => held",
-        shop[1],
+        prefix[1],
     ]);
 }
 
 #[test]
-fn order_is_paid_once() {
-    let shop = [
+fn double_payment_is_detected() {
+    let prefix = [
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3 => accepted",
         "0 pay o1 y1 => paid",
     ];
-    let [a, b, c] = shop;
+    let [a, b, c] = prefix;
     assert_valid(&[a, b, c, "1 pay o1 y2 => refunded"]);
-    let found = anomalies(&[a, b, c, "1 pay o1 y2 => paid"]);
-    assert!(found.contains(&"double-payment".to_owned()), "{found:?}");
+    let actual = anomalies(&[a, b, c, "1 pay o1 y2 => paid"]);
+    assert!(actual.contains(&"double-payment".to_owned()), "{actual:?}");
 }
 
 #[test]
-fn refund_without_a_reason_is_a_lost_payment() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
+fn unjustified_refund_is_a_lost_payment() {
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
     assert_eq!(
-        anomalies(&[shop[0], shop[1], "0 pay o1 y1 => refunded"]),
+        anomalies(&[prefix[0], prefix[1], "0 pay o1 y1 => refunded"]),
         ["lost-payment"]
     );
     // Another payment whose outcome is unknown may have come first.
-    assert_valid(&[shop[0], shop[1], "1 pay o1 y2", "0 pay o1 y1 => refunded"]);
+    assert_valid(&[
+        prefix[0],
+        prefix[1],
+        "1 pay o1 y2",
+        "0 pay o1 y1 => refunded",
+    ]);
 }
 
 #[test]
-fn payment_answers_do_not_change_once_final() {
-    let shop = [
+fn captured_payment_must_not_be_refunded() {
+    let prefix = [
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3 => accepted",
         "0 pay o1 y1 => paid",
     ];
-    let [a, b, c] = shop;
-    let found = anomalies(&[a, b, c, "1 pay o1 y1 => refunded"]);
-    assert!(found.contains(&"decision-changed".to_owned()), "{found:?}");
+    let [a, b, c] = prefix;
+    let actual = anomalies(&[a, b, c, "1 pay o1 y1 => refunded"]);
+    assert!(
+        actual.contains(&"decision-changed".to_owned()),
+        "{actual:?}"
+    );
 }
 
 #[test]
@@ -304,7 +320,7 @@ fn order_with_enough_stock_must_not_be_rejected() {
         ["unjustified-rejection"]
     );
     assert_valid(&[restock, "0 order o1 p0:6 => rejected"]);
-    // An order of unknown outcome may have taken the rest.
+    // Another order with an unknown outcome may have taken the stock.
     assert_valid(&[restock, "1 order o2 p0:3", "0 order o1 p0:3 => rejected"]);
     // One line with insufficient stock justifies the rejection.
     assert_valid(&[restock, "0 order o1 p0:3 p1:1 => rejected"]);
@@ -312,13 +328,13 @@ fn order_with_enough_stock_must_not_be_rejected() {
 
 #[test]
 fn wrong_final_stock_is_classified_by_likely_cause() {
-    let shop = [
+    let prefix = [
         "0 restock r1 p0 5 => ok",
         "0 restock r2 p0 7 => ok",
         "0 order o1 p0:3 => accepted",
         "1 order o1 p0:3 => accepted",
     ];
-    let [a, b, c, d] = shop;
+    let [a, b, c, d] = prefix;
     assert_valid(&[a, b, c, d, "final 0 stock p0 => 9"]);
     for (stock, anomaly) in [
         ("2", "lost-restock"),
@@ -326,41 +342,41 @@ fn wrong_final_stock_is_classified_by_likely_cause() {
         ("8", "leak"),
         ("11", "leak"),
     ] {
-        let reading = format!("final 0 stock p0 => {stock}");
-        assert_eq!(anomalies(&[a, b, c, d, &reading]), [anomaly], "{stock}");
+        let read = format!("final 0 stock p0 => {stock}");
+        assert_eq!(anomalies(&[a, b, c, d, &read]), [anomaly], "{stock}");
     }
-    let again = "1 restock r2 p0 7 => ok";
+    let retry = "1 restock r2 p0 7 => ok";
     assert_eq!(
-        anomalies(&[a, b, again, c, "final 0 stock p0 => 16"]),
+        anomalies(&[a, b, retry, c, "final 0 stock p0 => 16"]),
         ["counted-twice"]
     );
 }
 
 #[test]
-fn final_answers_of_all_nodes_are_the_same() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
-    let [a, b] = shop;
+fn final_reads_must_agree_across_nodes() {
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
+    let [a, b] = prefix;
     assert_valid(&[
         a,
         b,
         "final 0 statistics p0 => 1 3",
         "final 1 statistics p0 => 1 3",
     ]);
-    let found = anomalies(&[
+    let actual = anomalies(&[
         a,
         b,
         "final 0 statistics p0 => 1 3",
         "final 1 statistics p0 => 0 0",
     ]);
-    assert_eq!(found, ["nodes-disagree", "wrong-statistics"]);
+    assert_eq!(actual, ["nodes-disagree", "wrong-statistics"]);
     assert_eq!(anomalies(&[a, b, "final 1 stock p0"]), ["no-final-answer"]);
     assert_valid(&[a, b, "final 1 stock p0 => refused", "final 1 stock p0 => 2"]);
 }
 
 #[test]
-fn final_statistics_count_the_accepted_orders() {
-    let shop = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
-    let [a, b] = shop;
+fn final_statistics_must_match_accepted_orders() {
+    let prefix = ["0 restock r1 p0 5 => ok", "0 order o1 p0:3 => accepted"];
+    let [a, b] = prefix;
     // Statistics may be stale before the final phase.
     assert_valid(&[a, b, "0 statistics p0 => 0 0"]);
     assert_eq!(
@@ -370,19 +386,19 @@ fn final_statistics_count_the_accepted_orders() {
 }
 
 #[test]
-fn answers_never_show_what_cannot_have_happened() {
-    let found = anomalies(&["0 restock r1 p0 5 => ok", "0 status o1 => accepted"]);
-    assert!(found.contains(&"phantom".to_owned()), "{found:?}");
-    let found = anomalies(&[
+fn phantom_orders_and_payments_are_detected() {
+    let actual = anomalies(&["0 restock r1 p0 5 => ok", "0 status o1 => accepted"]);
+    assert!(actual.contains(&"phantom".to_owned()), "{actual:?}");
+    let actual = anomalies(&[
         "0 restock r1 p0 5 => ok",
         "0 order o1 p0:3 => accepted",
         "0 status o1 => paid y9",
     ]);
-    assert!(found.contains(&"phantom".to_owned()), "{found:?}");
+    assert!(actual.contains(&"phantom".to_owned()), "{actual:?}");
 }
 
 #[test]
-fn shop_that_sold_nothing_is_undecided() {
+fn verdict_is_unknown_without_sales() {
     assert_eq!(analyze(&["0 stock p0 => 0"]).verdict(), Verdict::Unknown);
     let rejected = analyze(&["0 order o1 p0:3 => rejected", "1 order o2 p1:1 => rejected"]);
     assert_eq!(rejected.verdict(), Verdict::Unknown);
@@ -394,9 +410,9 @@ fn shop_that_sold_nothing_is_undecided() {
 }
 
 #[test]
-fn reply_that_violates_the_schema_is_malformed() {
+fn schema_violation_is_reported_as_malformed_reply() {
     let exception = ":exception {:via [{:type clojure.lang.ExceptionInfo}]}";
-    let checked = |exception: &str| {
+    let analyze_with = |exception: &str| {
         let text = format!(
             "1 invoke order {{:order \"o1\" :lines [[\"p0\" 1]] :node \"n1\"}}\n\
              1 ok order {{:order \"o1\" :lines [[\"p0\" 1]] :status \"rejected\" :node \"n1\"}}\n\
@@ -405,9 +421,9 @@ fn reply_that_violates_the_schema_is_malformed() {
         );
         let settings = Settings::new(&Orders, vec!["n0".to_owned(), "n1".to_owned()]);
         let findings = check(&history(&text), &settings).findings();
-        let names = findings.into_iter().map(|found| found.anomaly);
+        let names = findings.into_iter().map(|finding| finding.anomaly);
         names.collect::<Vec<_>>()
     };
-    assert_eq!(checked(exception), ["malformed-reply"]);
-    assert_eq!(checked(""), [""; 0]);
+    assert_eq!(analyze_with(exception), ["malformed-reply"]);
+    assert_eq!(analyze_with(""), [""; 0]);
 }
