@@ -1,8 +1,8 @@
-//! Broadcast nodes with one flaw each, which the checker must reject.
+//! Mutants for the broadcast workload. Each has one flaw, and the checker must reject it.
 //!
-//! One mutant is the first step of the broadcast lesson, which sends each value only once. The others are based on a
-//! correct protocol that sends values over a star topology, and retries every second until the neighbor acknowledges
-//! them. Each flaw breaks one part of that protocol.
+//! One mutant is the first solution from the broadcast lesson, which sends each value only once. The other mutants are
+//! based on a correct protocol: nodes send values over a star topology, and resend each value every second until the
+//! neighbor acknowledges it. Each flaw breaks one part of that protocol.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,13 +24,13 @@ enum Flaw {
     None,
     /// Nodes do not send values to each other.
     NeverReplicates,
-    /// Nodes acknowledge one value in ten to the client without storing it.
-    DropsOneOfTen,
+    /// Nodes drop every tenth value from clients, but still acknowledge it.
+    DropsOneInTen,
     /// The hub does not forward values.
     HubDoesNotForward,
-    /// Nodes acknowledge values of peers without storing them.
+    /// Nodes drop some values from peers, but still acknowledge them.
     AcknowledgesWithoutStoring,
-    /// Reads list only the latest hundred values.
+    /// A read returns only the latest 100 values.
     ForgetsOldValues,
     /// The hub forwards values only to the first of its leaves.
     HubForwardsToOneLeaf,
@@ -42,7 +42,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &[
         Mutant {
             flaw: "do not forward values",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
             run: |profile, seed| run(Flaw::NeverReplicates, profile, seed),
         },
@@ -60,31 +60,31 @@ pub static SUITE: MutantSuite = MutantSuite::new(
         },
         Mutant {
             flaw: "acknowledge one value in ten without storing it",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::DropsOneOfTen, profile, seed),
+            run: |profile, seed| run(Flaw::DropsOneInTen, profile, seed),
         },
         Mutant {
             flaw: "do not forward values as the hub",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
             run: |profile, seed| run(Flaw::HubDoesNotForward, profile, seed),
         },
         Mutant {
             flaw: "acknowledge values of peers without storing them",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
             run: |profile, seed| run(Flaw::AcknowledgesWithoutStoring, profile, seed),
         },
         Mutant {
             flaw: "show only the latest hundred values",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
             run: |profile, seed| run(Flaw::ForgetsOldValues, profile, seed),
         },
         Mutant {
             flaw: "forward values only to the first leaf as the hub",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
             run: |profile, seed| run(Flaw::HubForwardsToOneLeaf, profile, seed),
         },
@@ -128,33 +128,33 @@ impl StarNode {
         }
     }
 
-    /// Stores values, and forwards those that are new.
-    fn learn(&self, values: &BTreeSet<i64>, cx: &Context) {
-        let new = values - &self.values.borrow();
-        if new.is_empty() {
+    /// Stores the values, and forwards the new ones to this node's neighbors.
+    fn store_and_forward(&self, values: &BTreeSet<i64>, cx: &Context) {
+        let new_values = values - &self.values.borrow();
+        if new_values.is_empty() {
             return;
         }
-        self.values.borrow_mut().extend(&new);
+        self.values.borrow_mut().extend(&new_values);
         for neighbor in self.neighbors(cx) {
             if **neighbor == *cx.sender() {
                 continue;
             }
-            cx.send(neighbor, &json!({ "type": "values", "values": new }));
+            cx.send(neighbor, &json!({ "type": "values", "values": new_values }));
             let mut unacknowledged = self.unacknowledged.borrow_mut();
             unacknowledged
                 .entry(neighbor.clone())
                 .or_default()
-                .extend(&new);
+                .extend(&new_values);
         }
     }
 
-    fn list(&self) -> Vec<i64> {
+    fn visible_values(&self) -> Vec<i64> {
         let values = self.values.borrow();
-        let skipped = match self.flaw {
+        let skip_count = match self.flaw {
             Flaw::ForgetsOldValues => values.len().saturating_sub(100),
             _ => 0,
         };
-        values.iter().skip(skipped).copied().collect()
+        values.iter().skip(skip_count).copied().collect()
     }
 }
 
@@ -166,21 +166,21 @@ impl Node for StarNode {
         Ok(match request {
             Request::Topology => Some(json!({ "type": "topology_ok" })),
             Request::Broadcast { message } => {
-                if self.flaw != Flaw::DropsOneOfTen || message % 10 != 7 {
-                    self.learn(&BTreeSet::from([message]), cx);
+                if self.flaw != Flaw::DropsOneInTen || message % 10 != 7 {
+                    self.store_and_forward(&BTreeSet::from([message]), cx);
                 }
                 Some(json!({ "type": "broadcast_ok" }))
             }
-            Request::Read => Some(json!({ "type": "read_ok", "messages": self.list() })),
+            Request::Read => Some(json!({ "type": "read_ok", "messages": self.visible_values() })),
             Request::Values { values } => {
                 cx.send(cx.sender(), &json!({ "type": "seen", "values": values }));
-                let stored = match self.flaw {
+                let kept_values = match self.flaw {
                     Flaw::AcknowledgesWithoutStoring => {
                         values.iter().copied().filter(|v| v % 10 != 7).collect()
                     }
                     _ => values,
                 };
-                self.learn(&stored, cx);
+                self.store_and_forward(&kept_values, cx);
                 None
             }
             Request::Seen { values } => {
@@ -212,7 +212,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-/// Runs the first step of the lesson.
+/// Runs the first solution from the broadcast lesson.
 fn run_flood(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
@@ -228,21 +228,21 @@ fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_star_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }
 
 /// In-memory broadcast loses a value if the only node that holds it is killed.
 #[test]
-fn values_that_only_a_killed_node_held_are_lost() {
-    let caught = (0..10).any(|seed| {
+fn kill_loses_unreplicated_values() {
+    let is_detected = (0..10).any(|seed| {
         let run = run(Flaw::NeverReplicates, FaultProfile::Kills, Seed(seed));
         run.kills() > 0 && run.verdict() == Verdict::Invalid
     });
-    assert!(caught);
+    assert!(is_detected);
 }

@@ -1,4 +1,4 @@
-//! Echo nodes with one flaw each, which the checker must reject.
+//! Mutants for the echo workload. Each has one flaw, and the checker must reject it.
 
 use std::cell::RefCell;
 
@@ -18,9 +18,9 @@ enum Flaw {
     EchoesPreviousRequest,
     SharesState,
     DuplicatesText,
-    Shortens,
-    Refuses,
-    Silent,
+    TruncatesText,
+    RefusesRequests,
+    NeverReplies,
 }
 
 pub static SUITE: MutantSuite = MutantSuite::new(
@@ -29,39 +29,39 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &[
         Mutant {
             flaw: "answer with the previous request",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "mismatch",
             run: |profile, seed| run(Flaw::EchoesPreviousRequest, profile, seed),
         },
         Mutant {
             flaw: "keep the text of concurrent requests in one shared variable",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "mismatch",
             run: |profile, seed| run(Flaw::SharesState, profile, seed),
         },
         Mutant {
             flaw: "repeat the text in the reply",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "mismatch",
             run: |profile, seed| run(Flaw::DuplicatesText, profile, seed),
         },
         Mutant {
             flaw: "return only the first 14 letters",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "mismatch",
-            run: |profile, seed| run(Flaw::Shortens, profile, seed),
+            run: |profile, seed| run(Flaw::TruncatesText, profile, seed),
         },
         Mutant {
             flaw: "refuse every request",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "mismatch",
-            run: |profile, seed| run(Flaw::Refuses, profile, seed),
+            run: |profile, seed| run(Flaw::RefusesRequests, profile, seed),
         },
         Mutant {
             flaw: "never answer",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "nothing succeeds",
-            run: |profile, seed| run(Flaw::Silent, profile, seed),
+            run: |profile, seed| run(Flaw::NeverReplies, profile, seed),
         },
     ],
 );
@@ -75,7 +75,7 @@ enum Request {
 struct Echo {
     flaw: Flaw,
     /// The text of the last request.
-    last: RefCell<String>,
+    last_text: RefCell<String>,
 }
 
 impl Node for Echo {
@@ -83,18 +83,18 @@ impl Node for Echo {
     type Reply = Value;
 
     async fn handle(&self, Request::Echo { echo }: Request, _: &Context) -> Result<Value> {
-        let previous_text = self.last.replace(echo.clone());
+        let previous_text = self.last_text.replace(echo.clone());
         let echo = match self.flaw {
             Flaw::None => echo,
             Flaw::EchoesPreviousRequest => previous_text,
             Flaw::SharesState => {
                 sleep(ms(20)).await;
-                self.last.borrow().clone()
+                self.last_text.borrow().clone()
             }
             Flaw::DuplicatesText => echo.repeat(2),
-            Flaw::Shortens => echo.chars().take(14).collect(),
-            Flaw::Refuses => return Err(Error::temporarily_unavailable("not now")),
-            Flaw::Silent => std::future::pending().await,
+            Flaw::TruncatesText => echo.chars().take(14).collect(),
+            Flaw::RefusesRequests => return Err(Error::temporarily_unavailable("not now")),
+            Flaw::NeverReplies => std::future::pending().await,
         };
         Ok(json!({ "type": "echo_ok", "echo": echo }))
     }
@@ -103,18 +103,18 @@ impl Node for Echo {
 fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(3, move |_: &Context| Echo {
         flaw,
-        last: RefCell::default(),
+        last_text: RefCell::default(),
     });
     let load = Load::of(workload::Echo).rate(100.0).time_limit(secs(10));
     profile.apply_to(nodes).run(load.concurrency(9))
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_echo_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

@@ -1,9 +1,9 @@
-//! Measures how many runs of each mutant are rejected, and why the others are not. `make mutants` prints one row per
-//! mutant.
+//! Runs each mutant with many seeds, counts the runs that the checker rejects, and records why each remaining run was
+//! not rejected. `make mutants` prints one row per mutant.
 //!
-//! A flaw does not appear in every run. For example, a node that loses data on restart may never be killed. A run may
-//! therefore be accepted, but only if its clients saw nothing wrong. Where possible, [`witness`] verifies that
-//! independently of the checker.
+//! A flaw does not cause an anomaly in every run. For example, a node that loses data on restart may never be killed. A
+//! run may therefore be accepted, but only if its clients saw nothing wrong. Where possible, [`cross_check`] confirms
+//! this independently of the checker.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -13,18 +13,18 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::Run;
 
 use crate::specimens::{Mutant, MutantSuite};
-use crate::table::ALL;
-use crate::witness::witness;
+use crate::table::ALL_SUITES;
+use crate::witness::cross_check;
 
 /// The default number of seeds. `EDDY_SEEDS` overrides it.
-const SEEDS: u64 = 300;
+const DEFAULT_SEED_COUNT: u64 = 300;
 
-const UNPOISONED: &str = "no thread panics while holding the lock";
+const LOCK_NOT_POISONED: &str = "no thread panics while holding the lock";
 
 /// The outcomes of a mutant's runs.
 #[derive(Default)]
 struct Tally {
-    rejected: u64,
+    rejected_count: u64,
     /// The number of runs that were not rejected, by reason.
     other_outcomes: BTreeMap<&'static str, u64>,
     /// The seeds of runs that were accepted although their clients saw something wrong.
@@ -32,17 +32,17 @@ struct Tally {
 }
 
 impl Tally {
-    fn of(mutant: &Mutant, seeds: u64) -> Tally {
+    fn from_runs(mutant: &Mutant, seed_count: u64) -> Tally {
         let mut tally = Tally::default();
-        for seed in 0..seeds {
-            tally.add(seed, &(mutant.run)(mutant.profile, Seed(seed)));
+        for seed in 0..seed_count {
+            tally.record_run(seed, &(mutant.run)(mutant.profile, Seed(seed)));
         }
         tally
     }
 
-    fn add(&mut self, seed: u64, run: &Run) {
-        match (run.verdict(), witness(run)) {
-            (Verdict::Invalid, _) => self.rejected += 1,
+    fn record_run(&mut self, seed: u64, run: &Run) {
+        match (run.verdict(), cross_check(run)) {
+            (Verdict::Invalid, _) => self.rejected_count += 1,
             (Verdict::Unknown, _) => *self.other_outcomes.entry("undecided").or_default() += 1,
             (Verdict::Valid, Ok(reason)) => *self.other_outcomes.entry(reason).or_default() += 1,
             (Verdict::Valid, Err(_)) => self.false_negatives.push(seed),
@@ -50,16 +50,20 @@ impl Tally {
     }
 
     /// Returns the result cells of the mutant's row.
-    fn row(&self, seeds: u64) -> String {
+    fn result_cells(&self, seed_count: u64) -> String {
         let other_outcomes = self.other_outcomes.iter();
         let other_outcomes: Vec<String> = other_outcomes
-            .map(|(why, count)| format!("{count}: {why}"))
+            .map(|(reason, count)| format!("{count}: {reason}"))
             .collect();
-        let other_outcomes = match other_outcomes.is_empty() {
-            true => "–".to_owned(),
-            false => other_outcomes.join("; "),
+        let other_outcomes = if other_outcomes.is_empty() {
+            "–".to_owned()
+        } else {
+            other_outcomes.join("; ")
         };
-        format!(" {} of {seeds} | {other_outcomes} |", self.rejected)
+        format!(
+            " {} of {seed_count} | {other_outcomes} |",
+            self.rejected_count
+        )
     }
 }
 
@@ -71,44 +75,55 @@ fn row_prefix(suite: &MutantSuite, mutant: &Mutant) -> String {
 
 #[test]
 #[ignore = "runs each mutant from 300 seeds: make mutants"]
-fn mutant_is_accepted_only_where_clients_saw_nothing_wrong() {
-    let seeds = std::env::var("EDDY_SEEDS");
-    let seeds = seeds.map_or(SEEDS, |seeds| {
-        seeds.parse().expect("EDDY_SEEDS is a number")
+fn mutant_is_accepted_only_if_clients_saw_no_anomaly() {
+    let seed_count = std::env::var("EDDY_SEEDS");
+    let seed_count = seed_count.map_or(DEFAULT_SEED_COUNT, |seed_count| {
+        seed_count.parse().expect("EDDY_SEEDS is a number")
     });
-    let chosen = std::env::var("EDDY_WORKLOADS").unwrap_or_default();
-    let is_chosen =
-        |workload: &str| chosen.is_empty() || chosen.split(',').any(|name| name.trim() == workload);
-    let mutants = ALL.iter().flat_map(|suite| {
+    let workload_filter = std::env::var("EDDY_WORKLOADS").unwrap_or_default();
+    let is_selected = |workload: &str| {
+        workload_filter.is_empty()
+            || workload_filter
+                .split(',')
+                .any(|name| name.trim() == workload)
+    };
+    let mutants = ALL_SUITES.iter().flat_map(|suite| {
         let mutants = suite.mutants.iter();
         mutants.map(move |mutant| (*suite, mutant))
     });
-    let mutants = Mutex::new(mutants.filter(|(suite, _)| is_chosen(suite.workload.name())));
+    let mutants = Mutex::new(mutants.filter(|(suite, _)| is_selected(suite.workload.name())));
     let false_negatives = Mutex::new(Vec::new());
-    let work = || {
+    let worker = || {
         loop {
-            let next = mutants.lock().expect(UNPOISONED).next();
+            let next = mutants.lock().expect(LOCK_NOT_POISONED).next();
             let Some((suite, mutant)) = next else {
                 break;
             };
-            let tally = Tally::of(mutant, seeds);
+            let tally = Tally::from_runs(mutant, seed_count);
             if !tally.false_negatives.is_empty() {
                 let summary = format!(
                     "nodes that {}: seeds {:?}",
                     mutant.flaw, tally.false_negatives
                 );
-                false_negatives.lock().expect(UNPOISONED).push(summary);
+                false_negatives
+                    .lock()
+                    .expect(LOCK_NOT_POISONED)
+                    .push(summary);
             }
-            eprintln!("{}{}", row_prefix(suite, mutant), tally.row(seeds));
+            eprintln!(
+                "{}{}",
+                row_prefix(suite, mutant),
+                tally.result_cells(seed_count)
+            );
         }
     };
     std::thread::scope(|scope| {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         for _ in 0..cores {
-            scope.spawn(work);
+            scope.spawn(worker);
         }
     });
-    let false_negatives = false_negatives.into_inner().expect(UNPOISONED);
+    let false_negatives = false_negatives.into_inner().expect(LOCK_NOT_POISONED);
     assert!(
         false_negatives.is_empty(),
         "accepted despite an anomaly:\n{}",

@@ -1,4 +1,4 @@
-//! Grow-only counters with one flaw each, which the checker must reject.
+//! Mutants for the g-counter workload. Each is a grow-only counter with one flaw, and the checker must reject it.
 
 use std::cell::Cell;
 
@@ -19,7 +19,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &[
         Mutant {
             flaw: "do not send their adds to other nodes",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "impossible sum",
             run: run::<NeverReplicates>,
         },
@@ -33,19 +33,19 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "count from zero after a restart",
             profile: FaultProfile::Kills,
             anomaly: "impossible sum",
-            run: |profile, seed| run_step(Strategy::OwnKey, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::OwnKey, profile, seed),
         },
         Mutant {
             flaw: "acknowledge an add before they store it",
             profile: FaultProfile::Kills,
             anomaly: "impossible sum",
-            run: run::<AcknowledgesFirst>,
+            run: run::<AcknowledgesEarly>,
         },
         Mutant {
             flaw: "increment the sum without compare-and-set",
             profile: FaultProfile::HighLatency,
             anomaly: "impossible sum",
-            run: |profile, seed| run_step(Strategy::OneKey, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::OneKey, profile, seed),
         },
         Mutant {
             flaw: "retry an add that may have succeeded",
@@ -55,9 +55,9 @@ pub static SUITE: MutantSuite = MutantSuite::new(
         },
         Mutant {
             flaw: "assume that reads of seq-kv are current",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "impossible sum",
-            run: |profile, seed| run_step(Strategy::CompareAndSet, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::CompareAndSet, profile, seed),
         },
     ],
 );
@@ -72,13 +72,13 @@ fn run<M: Step + Default>(profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-/// Runs one of the incorrect steps of the g-counter lesson.
-fn run_step(step: Strategy, profile: FaultProfile, seed: Seed) -> Run {
+/// Runs one of the deliberately incorrect solutions from the g-counter lesson.
+fn run_lesson_step(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| {
             cx.set_call_timeout(secs(4));
-            step.node(cx)
+            strategy.node(cx)
         }),
     )
 }
@@ -89,16 +89,16 @@ fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_counter_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }
 
-/// The correct counter: it keeps the sum in one register of lin-kv, and reports every error.
+/// The correct counter. It keeps the sum in a single lin-kv register, and passes every error on to the client.
 #[derive(Default)]
 struct Correct;
 
@@ -115,7 +115,7 @@ impl Step for Correct {
     }
 }
 
-/// Counts only the adds of its own clients.
+/// Counts only the `add` requests from its own clients.
 #[derive(Default)]
 struct NeverReplicates(Cell<u64>);
 
@@ -130,7 +130,7 @@ impl Step for NeverReplicates {
     }
 }
 
-/// Sends each add to the others once, without acknowledgements.
+/// Forwards each `add` to the other nodes once, and never retries.
 #[derive(Default)]
 struct SendsOnce(Cell<u64>);
 
@@ -150,11 +150,11 @@ impl Step for SendsOnce {
     }
 }
 
-/// Acknowledges an add before it has stored it.
+/// Acknowledges an `add` before storing the delta.
 #[derive(Default)]
-struct AcknowledgesFirst(Cell<u64>);
+struct AcknowledgesEarly(Cell<u64>);
 
-impl Step for AcknowledgesFirst {
+impl Step for AcknowledgesEarly {
     async fn add(&self, delta: u64, _: &Context) -> Result<()> {
         self.0.update(|pending| pending + delta);
         Ok(())
@@ -167,13 +167,13 @@ impl Step for AcknowledgesFirst {
     async fn background(&self, cx: &Context) {
         loop {
             sleep(ms(1000)).await;
-            let stored = Correct.add(self.0.take(), cx).await;
-            stored.expect("lin-kv without faults returns no errors");
+            let result = Correct.add(self.0.take(), cx).await;
+            result.expect("lin-kv without faults returns no errors");
         }
     }
 }
 
-/// Retries an add that may have succeeded.
+/// Retries an `add` that may have succeeded.
 #[derive(Default)]
 struct AddsTwice;
 

@@ -1,5 +1,5 @@
-//! A grow-only set CRDT, and typical mistakes in it. Each mutant differs from the correct set in one line, and the
-//! checker must reject it.
+//! A grow-only set CRDT, and mutants of it that make typical mistakes. Each mutant differs from the correct set in one
+//! line, and must be rejected by the checker.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -17,16 +17,17 @@ use crate::world::FaultProfile;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A node sends each element once, when its client adds it.
+    /// A node sends each element once, when a client adds it.
     SendsOnce,
     /// A node keeps the larger of two sets instead of their union.
-    KeepsTheLarger,
+    KeepsLargerSet,
     /// A node never resends an element, even if the message was lost.
     NeverResends,
-    /// A node acknowledges an element before it sends it, and may be killed in between.
-    AcknowledgesFirst,
+    /// A node acknowledges an element to the client before sending the element to its peers, and may be killed in
+    /// between.
+    AcknowledgesEarly,
     /// A node acknowledges one element in ten without storing it.
-    DropsOneOfTen,
+    DropsOneInTen,
 }
 
 pub static SUITE: MutantSuite = MutantSuite::new(
@@ -43,7 +44,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "keep the larger of two sets instead of their union",
             profile: FaultProfile::LowLatency,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::KeepsTheLarger, profile, seed),
+            run: |profile, seed| run(Flaw::KeepsLargerSet, profile, seed),
         },
         Mutant {
             flaw: "consider every element that they sent delivered",
@@ -55,13 +56,13 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "acknowledge an element before they send it to a peer",
             profile: FaultProfile::Kills,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::AcknowledgesFirst, profile, seed),
+            run: |profile, seed| run(Flaw::AcknowledgesEarly, profile, seed),
         },
         Mutant {
             flaw: "acknowledge one element in ten without storing it",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::DropsOneOfTen, profile, seed),
+            run: |profile, seed| run(Flaw::DropsOneInTen, profile, seed),
         },
     ],
 );
@@ -77,7 +78,7 @@ enum Request {
 struct GSet {
     flaw: Flaw,
     elements: RefCell<BTreeSet<i64>>,
-    sent: RefCell<BTreeSet<i64>>,
+    sent_elements: RefCell<BTreeSet<i64>>,
 }
 
 impl GSet {
@@ -85,31 +86,31 @@ impl GSet {
         Self {
             flaw,
             elements: RefCell::default(),
-            sent: RefCell::default(),
+            sent_elements: RefCell::default(),
         }
     }
 
-    fn send(&self, elements: &BTreeSet<i64>, cx: &Context) {
+    fn send_to_peers(&self, elements: &BTreeSet<i64>, cx: &Context) {
         for peer in cx.peers() {
             cx.send(peer, &json!({ "type": "gossip", "elements": elements }));
         }
     }
 
     fn add(&self, element: i64, cx: &Context) {
-        if self.flaw == Flaw::DropsOneOfTen && element % 10 == 7 {
+        if self.flaw == Flaw::DropsOneInTen && element % 10 == 7 {
             return;
         }
         self.elements.borrow_mut().insert(element);
-        if self.flaw != Flaw::AcknowledgesFirst {
-            self.send(&BTreeSet::from([element]), cx);
+        if self.flaw != Flaw::AcknowledgesEarly {
+            self.send_to_peers(&BTreeSet::from([element]), cx);
         }
     }
 
     fn merge(&self, received: BTreeSet<i64>) {
         let mut elements = self.elements.borrow_mut();
         match self.flaw {
-            Flaw::KeepsTheLarger if received.len() <= elements.len() => {}
-            Flaw::KeepsTheLarger => *elements = received,
+            Flaw::KeepsLargerSet if received.len() <= elements.len() => {}
+            Flaw::KeepsLargerSet => *elements = received,
             _ => elements.extend(received),
         }
     }
@@ -144,10 +145,10 @@ impl Node for GSet {
             sleep(ms(1000)).await;
             let elements = self.elements.borrow().clone();
             if self.flaw == Flaw::NeverResends {
-                self.send(&(&elements - &self.sent.borrow()), cx);
-                *self.sent.borrow_mut() = elements;
+                self.send_to_peers(&(&elements - &self.sent_elements.borrow()), cx);
+                *self.sent_elements.borrow_mut() = elements;
             } else {
-                self.send(&elements, cx);
+                self.send_to_peers(&elements, cx);
             }
         }
     }
@@ -160,11 +161,11 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_set_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

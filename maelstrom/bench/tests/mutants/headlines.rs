@@ -1,7 +1,8 @@
-//! Snapshot tests of Eddy's diagnosis of each mutant. The files in `headlines/` list each diagnosis under its flaw.
+//! Snapshot tests of Eddy's diagnosis of each mutant. The files in `headlines/` list each flaw, followed by the
+//! headline (the one-line summary) of its diagnosis.
 //!
 //! After a change to the explanations, run these tests with `UPDATE_EXPECT=1` and check every changed headline against
-//! the flaw above it. A headline may omit the cause, but it must not state a false one.
+//! the flaw above it. A headline may omit the cause, but it must not state a wrong cause.
 
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::explain;
@@ -11,16 +12,16 @@ use crate::specimens::MutantSuite;
 
 fn assert_headlines_match(suite: &MutantSuite) {
     let mut text = String::new();
-    for (mutant, needed) in suite.mutants.iter().zip(suite.seeds_needed()) {
-        let seed = Seed(needed.as_ref().expect("the mutant is rejected") - 1);
+    for (mutant, seed_count) in suite.mutants.iter().zip(suite.seeds_needed()) {
+        let seed = Seed(seed_count.as_ref().expect("the mutant is rejected") - 1);
         let diagnosis = explain(|| (mutant.run)(mutant.profile, seed));
-        let replay = diagnosis
+        let replay_summary = diagnosis
             .as_ref()
             .and_then(|diagnosis| diagnosis.replay_summary());
         let headline =
             diagnosis.map_or("(no anomaly)".to_owned(), |diagnosis| diagnosis.headline());
         text += &format!("Nodes that {} [{}]\n", mutant.flaw, mutant.profile);
-        for line in [headline].into_iter().chain(replay) {
+        for line in [headline].into_iter().chain(replay_summary) {
             text += &format!("  {line}\n");
         }
         text.push('\n');

@@ -1,4 +1,4 @@
-//! Tests that a correct cluster is never reported as invalid, wherever its run is interrupted.
+//! Tests that a correct cluster is never reported as invalid, no matter when its run is interrupted.
 
 use std::thread;
 
@@ -7,20 +7,23 @@ use eddy_bench::history::History;
 use eddy_bench::simulation::Run;
 
 use crate::specimens::MutantSuite;
-use crate::table::ALL;
+use crate::table::ALL_SUITES;
 
 /// The number of points at which each history is truncated.
-const CUTS: usize = 6;
+const PREFIX_COUNT: usize = 6;
 
 /// The number of fault profiles under which the correct nodes of each workload run.
-const PROFILES: usize = 2;
+const PROFILE_COUNT: usize = 2;
 
-/// Asserts that evenly spaced prefixes of a run all get an unknown verdict.
-fn assert_prefixes_are_undecided(suite: &MutantSuite, run: &Run) {
+/// Truncates a run's history at evenly spaced points, and asserts that the verdict for every prefix is unknown.
+fn assert_prefix_verdicts_are_unknown(suite: &MutantSuite, run: &Run) {
     let full_history = run.history();
-    for cut in 1..=CUTS {
+    for prefix_number in 1..=PREFIX_COUNT {
         let mut prefix = History::default();
-        for operation in full_history.iter().take(full_history.len() * cut / CUTS) {
+        for operation in full_history
+            .iter()
+            .take(full_history.len() * prefix_number / PREFIX_COUNT)
+        {
             prefix.push(operation.clone());
         }
         let end = prefix.iter().last().map(|operation| operation.time);
@@ -38,12 +41,12 @@ fn assert_prefixes_are_undecided(suite: &MutantSuite, run: &Run) {
 }
 
 #[test]
-fn interrupted_run_of_correct_nodes_is_undecided_in_every_workload() {
+fn interrupted_correct_run_has_unknown_verdict() {
     thread::scope(|scope| {
-        for suite in ALL {
+        for suite in ALL_SUITES {
             scope.spawn(|| {
-                let runs = suite.correct_runs().take(PROFILES);
-                runs.for_each(|run| assert_prefixes_are_undecided(suite, &run));
+                let runs = suite.correct_runs().take(PROFILE_COUNT);
+                runs.for_each(|run| assert_prefix_verdicts_are_unknown(suite, &run));
             });
         }
     });

@@ -1,4 +1,4 @@
-//! A load balancer that forwards every second job to the next node, and typical mistakes in it.
+//! A load balancer that forwards every second job to the next node, and mutants of it that make typical mistakes.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -19,18 +19,18 @@ use crate::world::FaultProfile;
 enum Flaw {
     None,
     /// A job is acknowledged and never run.
-    AcknowledgesOnly,
+    AcknowledgesWithoutRunning,
     /// A node reports itself as the worker of a job that another node ran.
     ReportsItselfAsWorker,
-    /// Any number of jobs run at a time.
+    /// A node runs any number of jobs concurrently, regardless of its slots.
     IgnoresSlots,
     /// A job runs again if the worker's reply is late.
-    RunsAgain,
+    RerunsOnTimeout,
     /// A job is refused if the worker's reply is late.
-    RefusesLate,
+    RefusesOnTimeout,
     /// The final `executed` request is never answered.
     NeverReportsJobs,
-    /// The worker is sent as a number.
+    /// The `worker` field of the reply is a number instead of a node name.
     WorkerIsNumber,
 }
 
@@ -40,50 +40,50 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &[
         Mutant {
             flaw: "acknowledge a job that they do not run",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost",
-            run: |profile, seed| run(Flaw::AcknowledgesOnly, profile, seed),
+            run: |profile, seed| run(Flaw::AcknowledgesWithoutRunning, profile, seed),
         },
         Mutant {
             flaw: "name themselves for a job that another ran",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "wrong-worker",
             run: |profile, seed| run(Flaw::ReportsItselfAsWorker, profile, seed),
         },
         Mutant {
             flaw: "run more jobs at a time than they have slots",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "too-fast",
             run: |profile, seed| run(Flaw::IgnoresSlots, profile, seed),
         },
         Mutant {
             flaw: "run a job again when its answer is late",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "repeated",
-            run: |profile, seed| run(Flaw::RunsAgain, profile, seed),
+            run: |profile, seed| run(Flaw::RerunsOnTimeout, profile, seed),
         },
         Mutant {
             flaw: "refuse a job when its answer is late",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "refused-but-run",
-            run: |profile, seed| run(Flaw::RefusesLate, profile, seed),
+            run: |profile, seed| run(Flaw::RefusesOnTimeout, profile, seed),
         },
         Mutant {
             flaw: "do not report which jobs they ran",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "no-final-answer",
             run: |profile, seed| run(Flaw::NeverReportsJobs, profile, seed),
         },
         Mutant {
             flaw: "send the worker as a number",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "malformed-reply",
             run: |profile, seed| run(Flaw::WorkerIsNumber, profile, seed),
         },
     ],
 );
 
-/// The timeout after which `RunsAgain` and `RefusesLate` consider a reply late.
+/// The timeout after which `RerunsOnTimeout` and `RefusesOnTimeout` consider a reply late.
 const REPLY_TIMEOUT: Duration = ms(40);
 
 #[derive(Deserialize)]
@@ -97,7 +97,7 @@ enum Request {
 
 struct Balancer {
     flaw: Flaw,
-    /// The slots, and the milliseconds that a unit takes.
+    /// A semaphore with one permit per slot, and the duration of one unit of work in milliseconds.
     capacity: RefCell<(Rc<Semaphore>, u64)>,
     received_count: Cell<usize>,
     run_counts: RefCell<BTreeMap<String, u64>>,
@@ -113,8 +113,8 @@ impl Balancer {
         }
     }
 
-    /// Holds a slot for as long as the job takes.
-    async fn work(&self, job: String, units: u64) {
+    /// Runs a job on this node, and holds a slot until the job finishes.
+    async fn run_locally(&self, job: String, units: u64) {
         let (slots, ms_per_unit) = self.capacity.borrow().clone();
         let slot = match self.flaw {
             Flaw::IgnoresSlots => None,
@@ -125,33 +125,35 @@ impl Balancer {
         *self.run_counts.borrow_mut().entry(job).or_default() += 1;
     }
 
-    /// Runs a job on this node or the next. Returns the worker to name in the reply.
-    async fn balance(&self, job: String, units: u64, cx: &Context) -> Result<String> {
+    /// Runs a job on this node or on the next node. Returns the value for the reply's `worker` field.
+    async fn dispatch_job(&self, job: String, units: u64, cx: &Context) -> Result<String> {
         let count = self.received_count.get();
         self.received_count.set(count + 1);
-        if self.flaw == Flaw::AcknowledgesOnly && count % 8 == 7 {
+        if self.flaw == Flaw::AcknowledgesWithoutRunning && count % 8 == 7 {
             let (_, ms_per_unit) = *self.capacity.borrow();
             sleep(ms(units * ms_per_unit)).await;
             return Ok(cx.id().to_owned());
         }
         if count.is_multiple_of(2) {
-            self.work(job, units).await;
+            self.run_locally(job, units).await;
             return Ok(cx.id().to_owned());
         }
         let position = cx.nodes().iter().position(|node| **node == *cx.id());
-        let next = position.map_or(0, |position| (position + 1) % cx.nodes().len());
-        let next = &*cx.nodes()[next];
-        let work = json!({ "type": "work", "job": job, "units": units });
+        let next_index = position.map_or(0, |position| (position + 1) % cx.nodes().len());
+        let next_node = &*cx.nodes()[next_index];
+        let request = json!({ "type": "work", "job": job, "units": units });
         let call_timeout = match self.flaw {
-            Flaw::RunsAgain | Flaw::RefusesLate => REPLY_TIMEOUT,
+            Flaw::RerunsOnTimeout | Flaw::RefusesOnTimeout => REPLY_TIMEOUT,
             _ => secs(60),
         };
-        let reply = cx.call_within::<Value>(call_timeout, next, &work).await;
+        let reply = cx
+            .call_within::<Value>(call_timeout, next_node, &request)
+            .await;
         match (reply, self.flaw) {
             (Ok(_), Flaw::ReportsItselfAsWorker) => Ok(cx.id().to_owned()),
-            (Ok(_), _) => Ok(next.to_owned()),
-            (Err(_), Flaw::RunsAgain) => {
-                self.work(job, units).await;
+            (Ok(_), _) => Ok(next_node.to_owned()),
+            (Err(_), Flaw::RerunsOnTimeout) => {
+                self.run_locally(job, units).await;
                 Ok(cx.id().to_owned())
             }
             (Err(_), _) => Err(Error::temporarily_unavailable("no answer in time")),
@@ -170,7 +172,7 @@ impl Node for Balancer {
                 Some(json!({ "type": "capacity_ok" }))
             }
             Request::Job { job, units } => {
-                let worker = self.balance(job, units, cx).await?;
+                let worker = self.dispatch_job(job, units, cx).await?;
                 let worker = match self.flaw {
                     Flaw::WorkerIsNumber => json!(1),
                     _ => json!(worker),
@@ -178,7 +180,7 @@ impl Node for Balancer {
                 Some(json!({ "type": "job_ok", "worker": worker }))
             }
             Request::Work { job, units } => {
-                self.work(job, units).await;
+                self.run_locally(job, units).await;
                 Some(json!({ "type": "work_ok" }))
             }
             Request::Executed if self.flaw == Flaw::NeverReportsJobs => None,
@@ -202,11 +204,11 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_balancer_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

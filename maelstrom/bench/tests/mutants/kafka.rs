@@ -1,4 +1,4 @@
-//! Logs with one flaw each, which the checker must reject for that flaw.
+//! Mutants for the kafka workload. Each is a log store with one flaw, and the checker must report the matching anomaly.
 
 mod polls;
 mod storage;
@@ -26,11 +26,11 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "append to a log without compare-and-set",
             profile: FaultProfile::HighLatency,
             anomaly: "inconsistent-offsets",
-            run: |profile, seed| run_step(Strategy::ReadWrite, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::ReadWrite, profile, seed),
         },
         Mutant {
             flaw: "lose one message in a hundred",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost-write",
             run: run::<LosesOneInAHundred>,
         },
@@ -38,13 +38,13 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "acknowledge a message before they store it",
             profile: FaultProfile::Kills,
             anomaly: "lost-write",
-            run: run::<AcknowledgesFirst>,
+            run: run::<AcknowledgesEarly>,
         },
         Mutant {
             flaw: "lose their logs when they are killed",
             profile: FaultProfile::Kills,
             anomaly: "inconsistent-offsets",
-            run: |profile, seed| run_step(Strategy::Leader, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::Leader, profile, seed),
         },
         Mutant {
             flaw: "retry a send that may have succeeded",
@@ -60,57 +60,58 @@ pub static SUITE: MutantSuite = MutantSuite::new(
         },
         Mutant {
             flaw: "skip a message between two polls",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "poll-skip",
-            run: run::<Distorted<Skips>>,
+            run: run::<DistortedPolls<SkipsFirstMessage>>,
         },
         Mutant {
             flaw: "skip a message within a poll",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "int-poll-skip",
-            run: run::<Distorted<LeavesGaps>>,
+            run: run::<DistortedPolls<SkipsMiddleMessage>>,
         },
         Mutant {
             flaw: "reverse a poll",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "int-nonmonotonic-poll",
-            run: run::<Distorted<Reverses>>,
+            run: run::<DistortedPolls<ReversesMessages>>,
         },
         Mutant {
             flaw: "never show the newest message",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "unseen",
-            run: run::<Distorted<HidesTheNewest>>,
+            run: run::<DistortedPolls<HidesNewestMessage>>,
         },
         Mutant {
             flaw: "have no messages at n1",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "unreached",
             run: run::<EmptyPollsOnOneNode>,
         },
         Mutant {
             flaw: "show a message again",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "nonmonotonic-poll",
             run: run::<RereadsMessages>,
         },
         Mutant {
             flaw: "show a message before it is sent",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "G1c-realtime",
-            run: run_busy::<ReturnsUnsentMessages>,
+            run: run_at_high_rate::<ReturnsUnsentMessages>,
         },
     ],
 );
 
-/// The operations of a log. Each mutant overrides some of them with a flawed version.
-trait Logs: Default + 'static {
+/// A store of logs, one per key. The default methods are correct, and each mutant overrides some of them with a flawed
+/// version.
+trait LogStore: Default + 'static {
     /// Appends a message, and returns its offset.
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         Correct.send(key, msg, cx).await
     }
 
-    /// Returns the messages from an offset on.
+    /// Returns the messages at offset `from` and later, each with its offset.
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         Correct.poll(key, from, cx).await
     }
@@ -143,7 +144,7 @@ enum Reply {
 #[derive(Default)]
 struct Broker<M>(M);
 
-impl<M: Logs> Node for Broker<M> {
+impl<M: LogStore> Node for Broker<M> {
     type Request = Request;
     type Reply = Reply;
 
@@ -170,25 +171,25 @@ impl<M: Logs> Node for Broker<M> {
     }
 }
 
-fn run<M: Logs>(profile: FaultProfile, seed: Seed) -> Run {
+fn run<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default()),
     )
 }
 
-/// Runs nodes whose flaw appears only with many concurrent operations.
-fn run_busy<M: Logs>(profile: FaultProfile, seed: Seed) -> Run {
+/// Runs the nodes at a high request rate, for flaws that appear only when many operations are concurrent.
+fn run_at_high_rate<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(2, |_: &Context| Broker::<M>::default());
     let load = Load::of(workload::Kafka).rate(500.0).time_limit(secs(4));
     profile.apply_to(nodes).run(load.concurrency(4))
 }
 
-/// Runs one of the incorrect steps of the kafka lesson.
-fn run_step(step: Strategy, profile: FaultProfile, seed: Seed) -> Run {
+/// Runs one of the deliberately incorrect solutions from the kafka lesson.
+fn run_lesson_step(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(2, move |cx: &Context| step.node(cx)),
+        Simulation::new(seed).nodes(2, move |cx: &Context| strategy.node(cx)),
     )
 }
 
@@ -198,20 +199,20 @@ fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_logs_are_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }
 
-/// The correct logs: each is stored under its key in lin-kv, and every error is reported.
+/// The correct store. It keeps each log under its key in lin-kv, and passes every error on to the client.
 #[derive(Default)]
 struct Correct;
 
-impl Logs for Correct {
+impl LogStore for Correct {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         let append = |log: Option<Log>| {
             let mut log = log.unwrap_or_default();

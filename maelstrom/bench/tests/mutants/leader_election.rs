@@ -1,8 +1,8 @@
-//! A leader election, and typical mistakes in it.
+//! A leader election protocol, and mutants of it that make typical mistakes.
 //!
 //! Each mutant adds one flaw to the same small protocol. About every 400 ms, a node that has no leader requests votes
-//! from all nodes, and a leader renews its votes. A vote lasts 2 s on the voter's side and 1 s on the leader's. The
-//! term is stored on disk.
+//! from all nodes, and a leader requests votes again to renew its lease. A vote binds the voter for 2 s, but the leader
+//! relies on it for only 1 s. The term is stored on disk.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
@@ -26,12 +26,12 @@ enum Flaw {
     VotesTwice,
     /// Instead of the term, a node reports how many leaders it has seen since it started.
     TermResetsOnRestart,
-    /// A leader leads until it hears of a higher term.
-    NeverResigns,
+    /// A leader does not step down when its lease expires, but only when it sees a higher term.
+    NeverStepsDown,
     /// A voter does not learn which candidate was elected.
-    NeverLearns,
+    NeverLearnsLeader,
     /// The term is sent as a string.
-    TermIsText,
+    TermIsString,
 }
 
 pub static SUITE: MutantSuite = MutantSuite::new(
@@ -52,37 +52,45 @@ pub static SUITE: MutantSuite = MutantSuite::new(
         },
         Mutant {
             flaw: "lead until they hear of a higher term",
-            profile: FaultProfile::OneCutOff,
+            profile: FaultProfile::IsolatedNode,
             anomaly: "split-brain",
-            run: |profile, seed| run(Flaw::NeverResigns, profile, seed),
+            run: |profile, seed| run(Flaw::NeverStepsDown, profile, seed),
         },
         Mutant {
             flaw: "do not learn which candidate was elected",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "no-agreement",
-            run: |profile, seed| run(Flaw::NeverLearns, profile, seed),
+            run: |profile, seed| run(Flaw::NeverLearnsLeader, profile, seed),
         },
         Mutant {
             flaw: "send the term as a string",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "malformed-reply",
-            run: |profile, seed| run(Flaw::TermIsText, profile, seed),
+            run: |profile, seed| run(Flaw::TermIsString, profile, seed),
         },
     ],
 );
 
-/// How long a leader's lease lasts, counted from the request that a majority granted.
-const LEASE: Duration = secs(1);
+/// The duration of a leader's lease. The lease starts when the leader sends a vote request that a majority then grants.
+const LEASE_DURATION: Duration = secs(1);
 
-/// How long a voter refuses to vote for any other node.
-const PROMISE: Duration = secs(2);
+/// How long a node refuses to vote for a different candidate after it has voted.
+const PROMISE_DURATION: Duration = secs(2);
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
     Leader,
-    Ask { term: u64, round: u64, leads: bool },
-    Vote { term: u64, round: u64 },
+    /// A vote request. `leads` is true if the sender is already the leader.
+    Ask {
+        term: u64,
+        round: u64,
+        leads: bool,
+    },
+    Vote {
+        term: u64,
+        round: u64,
+    },
 }
 
 /// The simulated disks: each node's latest term, and its vote in that term.
@@ -101,7 +109,7 @@ struct State {
     promised_until: Instant,
     /// The leader of `term`, once it has announced itself.
     leader: Option<String>,
-    /// The number of leaders since the node's start.
+    /// The number of leaders that this node has seen since it started.
     leaders_seen: u64,
     /// The term and the time of the last request for votes.
     last_request: (u64, Instant),
@@ -113,9 +121,11 @@ struct State {
 impl Election {
     fn new(flaw: Flaw, disks: &Disks, cx: &Context) -> Self {
         let now = Instant::now();
-        let disk = disks.borrow().get(cx.id()).cloned();
-        let promised_until = disk.as_ref().map_or(now, |_| now + PROMISE);
-        let (term, voted_for) = disk.unwrap_or_default();
+        let persisted_vote = disks.borrow().get(cx.id()).cloned();
+        let promised_until = persisted_vote
+            .as_ref()
+            .map_or(now, |_| now + PROMISE_DURATION);
+        let (term, voted_for) = persisted_vote.unwrap_or_default();
         Self {
             flaw,
             disks: Rc::clone(disks),
@@ -138,20 +148,23 @@ impl Election {
             state.leader = None;
         }
         (state.term, state.voted_for) = (term, candidate.to_owned());
-        let disk = (term, candidate.to_owned());
-        self.disks.borrow_mut().insert(cx.id().to_owned(), disk);
+        let persisted_vote = (term, candidate.to_owned());
+        self.disks
+            .borrow_mut()
+            .insert(cx.id().to_owned(), persisted_vote);
     }
 
-    /// Requests votes for a new term, or renews them if this node is the leader.
+    /// Requests votes for a new term. If this node is the leader, requests votes for the current term instead, which
+    /// renews its lease.
     fn request_votes(&self, cx: &Context) {
         let now = Instant::now();
         let state = &mut *self.state.borrow_mut();
-        let leads = state.leader.as_deref() == Some(cx.id());
-        if leads && now >= state.lease_end && self.flaw != Flaw::NeverResigns {
+        let is_leader = state.leader.as_deref() == Some(cx.id());
+        if is_leader && now >= state.lease_end && self.flaw != Flaw::NeverStepsDown {
             state.leader = None;
             return;
         }
-        if !leads {
+        if !is_leader {
             if now < state.promised_until {
                 return;
             }
@@ -164,15 +177,16 @@ impl Election {
         state.votes = BTreeSet::from([cx.id().to_owned()]);
         for peer in cx.peers() {
             let (term, round) = (state.term, state.round);
-            let ask = json!({ "type": "ask", "term": term, "round": round, "leads": leads });
-            cx.send(peer, &ask);
+            let request =
+                json!({ "type": "ask", "term": term, "round": round, "leads": is_leader });
+            cx.send(peer, &request);
         }
         // Count the votes now, because in a one-node cluster the node's own vote is a majority.
         state.count_votes(cx);
     }
 
-    /// Votes for a candidate, or follows a leader.
-    fn on_vote_request(&self, cx: &Context, term: u64, round: u64, leads: bool) {
+    /// Handles a vote request from a candidate, or from a leader that is renewing its lease.
+    fn on_vote_request(&self, cx: &Context, term: u64, round: u64, sender_is_leader: bool) {
         let now = Instant::now();
         let state = &mut *self.state.borrow_mut();
         let candidate = cx.sender();
@@ -181,11 +195,11 @@ impl Election {
             state.leader = None;
             state.lease_end = now;
         }
-        let is_free = now >= state.promised_until && now >= state.lease_end;
+        let may_vote = now >= state.promised_until && now >= state.lease_end;
         let grants_vote = match term.cmp(&state.term) {
-            Ordering::Greater => is_free || leads,
+            Ordering::Greater => may_vote || sender_is_leader,
             Ordering::Equal => {
-                state.voted_for == candidate || leads || self.flaw == Flaw::VotesTwice
+                state.voted_for == candidate || sender_is_leader || self.flaw == Flaw::VotesTwice
             }
             Ordering::Less => false,
         };
@@ -193,9 +207,9 @@ impl Election {
             return;
         }
         self.set_vote(cx, state, term, candidate);
-        state.promised_until = now + PROMISE;
-        if leads && self.flaw != Flaw::NeverLearns {
-            state.learn(candidate);
+        state.promised_until = now + PROMISE_DURATION;
+        if sender_is_leader && self.flaw != Flaw::NeverLearnsLeader {
+            state.record_leader(candidate);
         }
         cx.send(
             candidate,
@@ -212,15 +226,15 @@ impl Election {
         state.count_votes(cx);
     }
 
-    fn answer(&self, cx: &Context) -> Result<Value> {
+    fn leader_reply(&self, cx: &Context) -> Result<Value> {
         let state = self.state.borrow();
-        let leads = state.leader.as_deref() == Some(cx.id());
-        let has_ended = leads && Instant::now() >= state.lease_end;
+        let is_leader = state.leader.as_deref() == Some(cx.id());
+        let lease_has_expired = is_leader && Instant::now() >= state.lease_end;
         let leader = state.leader.as_ref();
-        let leader = leader.filter(|_| !has_ended || self.flaw == Flaw::NeverResigns);
+        let leader = leader.filter(|_| !lease_has_expired || self.flaw == Flaw::NeverStepsDown);
         let leader = leader.ok_or_else(|| Error::temporarily_unavailable("no leader"))?;
         let term = match self.flaw {
-            Flaw::TermIsText => json!(state.term.to_string()),
+            Flaw::TermIsString => json!(state.term.to_string()),
             Flaw::TermResetsOnRestart => json!(state.leaders_seen),
             _ => json!(state.term),
         };
@@ -231,12 +245,12 @@ impl Election {
 impl State {
     fn count_votes(&mut self, cx: &Context) {
         if 2 * self.votes.len() > cx.nodes().len() {
-            self.learn(cx.id());
-            self.lease_end = self.last_request.1 + LEASE;
+            self.record_leader(cx.id());
+            self.lease_end = self.last_request.1 + LEASE_DURATION;
         }
     }
 
-    fn learn(&mut self, leader: &str) {
+    fn record_leader(&mut self, leader: &str) {
         if self.leader.as_deref() != Some(leader) {
             self.leader = Some(leader.to_owned());
             self.leaders_seen += 1;
@@ -250,7 +264,7 @@ impl Node for Election {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Value>> {
         match request {
-            Request::Leader => return self.answer(cx).map(Some),
+            Request::Leader => return self.leader_reply(cx).map(Some),
             Request::Ask { term, round, leads } => self.on_vote_request(cx, term, round, leads),
             Request::Vote { term, round } => self.on_vote(cx, term, round),
         }
@@ -259,8 +273,8 @@ impl Node for Election {
 
     async fn background(&self, cx: &Context) {
         loop {
-            let pause = cx.rng().random_range(300..500);
-            sleep(ms(pause)).await;
+            let delay_ms = cx.rng().random_range(300..500);
+            sleep(ms(delay_ms)).await;
             self.request_votes(cx);
         }
     }
@@ -276,11 +290,11 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_election_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

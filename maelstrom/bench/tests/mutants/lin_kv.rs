@@ -1,8 +1,8 @@
 //! Broken key-value stores, each of which the lin-kv checker must reject.
 //!
-//! Each mutant adds one bug to the same small store, in which the first node holds the registers, and the others
-//! forward requests to it. The store without a bug passes under the same faults, so the checker rejects the bug and not
-//! the simple implementation.
+//! Each mutant adds one bug to the same small store. The first node is the primary: it holds the registers, and the
+//! other nodes forward requests to it. The bug-free store passes under the same faults, which shows that each mutant is
+//! rejected because of its bug.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -17,22 +17,22 @@ use tokio::time::sleep;
 use crate::specimens::{Mutant, MutantSuite};
 use crate::world::FaultProfile;
 
-/// The bug of a store.
+/// The bug that is injected into the store.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Bug {
     /// No bug.
     None,
     /// Every node serves reads from its own stale replica.
     StaleRead,
-    /// A node that cannot reach the first node takes over without a majority.
+    /// A node that cannot reach the primary takes over without a majority.
     SplitBrain,
-    /// Compare-and-set compares, waits, and then sets.
+    /// Compare-and-set is not atomic: it sleeps between the comparison and the write.
     LostUpdate,
     /// A write is visible before it commits, and may then be rolled back with a definite error.
     DirtyRead,
-    /// A request that was not answered in time is forwarded again.
+    /// A forwarded request is retried after a timeout, so it may take effect twice.
     RetriedWrite,
-    /// A snapshot is restored over later changes.
+    /// An old snapshot is restored, which overwrites later changes.
     StaleSnapshot,
     /// Changes are acknowledged before they are written to disk.
     UnsyncedWrite,
@@ -50,7 +50,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
         },
         Mutant {
             flaw: "decide without a majority",
-            profile: FaultProfile::OneCutOff,
+            profile: FaultProfile::IsolatedNode,
             anomaly: "not linearizable",
             run: |profile, seed| run(Bug::SplitBrain, profile, seed),
         },
@@ -102,7 +102,7 @@ enum Request {
         from: u64,
         to: u64,
     },
-    /// A copy of the registers, sent from the first node to the others.
+    /// A copy of the registers, sent from the primary to the other nodes.
     Copy {
         registers: Vec<(u64, u64)>,
     },
@@ -119,7 +119,7 @@ enum Reply {
 struct Store {
     bug: Bug,
     registers: RefCell<BTreeMap<u64, u64>>,
-    /// The disk of the first node, which may be killed.
+    /// The primary's simulated disk, which survives when the node is killed.
     disk: Disk,
 }
 
@@ -134,17 +134,17 @@ impl Node for Store {
             *self.registers.borrow_mut() = registers.into_iter().collect();
             return Ok(None);
         }
-        let first = &*cx.nodes()[0];
+        let primary = &*cx.nodes()[0];
         let is_read = matches!(request, Request::Read { .. });
-        if self.is_first(cx) || (is_read && self.bug == Bug::StaleRead) {
+        if self.is_primary(cx) || (is_read && self.bug == Bug::StaleRead) {
             return self.execute(request, cx).await.map(Some);
         }
-        let attempt = async || cx.call_within(ms(300), first, &request).await;
-        let forwarded = match self.bug {
+        let attempt = async || cx.call_within(ms(300), primary, &request).await;
+        let result = match self.bug {
             Bug::RetriedWrite => cx.retry(Backoff::default().within(secs(3)), attempt).await,
             _ => attempt().await,
         };
-        match forwarded {
+        match result {
             Err(error) if self.bug == Bug::SplitBrain && !error.is_definite() => {
                 self.execute(request, cx).await.map(Some)
             }
@@ -153,7 +153,7 @@ impl Node for Store {
     }
 
     async fn background(&self, cx: &Context) {
-        if self.bug == Bug::UnsyncedWrite && self.is_first(cx) {
+        if self.bug == Bug::UnsyncedWrite && self.is_primary(cx) {
             loop {
                 sleep(ms(500)).await;
                 *self.disk.borrow_mut() = self.registers.borrow().clone();
@@ -173,28 +173,28 @@ impl Node for Store {
 }
 
 impl Store {
-    fn is_first(&self, cx: &Context) -> bool {
+    fn is_primary(&self, cx: &Context) -> bool {
         *cx.nodes()[0] == *cx.id()
     }
 
     async fn execute(&self, request: Request, cx: &Context) -> Result<Reply> {
-        let current = |key| self.registers.borrow().get(&key).copied();
+        let current_value = |key| self.registers.borrow().get(&key).copied();
         let reply = match request {
             Request::Read { key } => {
-                let value = current(key).ok_or_else(missing)?;
+                let value = current_value(key).ok_or_else(missing_key_error)?;
                 return Ok(Reply::ReadOk { value });
             }
             Request::Write { key, value } => {
                 let previous_value = self.registers.borrow_mut().insert(key, value);
                 if self.bug == Bug::DirtyRead && cx.rng().random_bool(0.3) {
                     sleep(ms(20)).await;
-                    self.undo(key, previous_value);
+                    self.undo_write(key, previous_value);
                     return Err(Error::abort("the write was undone"));
                 }
                 Reply::WriteOk {}
             }
             Request::Cas { key, from, to } => {
-                if current(key).ok_or_else(missing)? != from {
+                if current_value(key).ok_or_else(missing_key_error)? != from {
                     return Err(Error::precondition_failed("another value"));
                 }
                 if self.bug == Bug::LostUpdate {
@@ -205,7 +205,7 @@ impl Store {
             }
             Request::Copy { .. } => unreachable!("copies are not executed"),
         };
-        if self.is_first(cx) && self.bug != Bug::UnsyncedWrite {
+        if self.is_primary(cx) && self.bug != Bug::UnsyncedWrite {
             *self.disk.borrow_mut() = self.registers.borrow().clone();
         }
         let registers = self.registers.borrow().clone().into_iter().collect();
@@ -214,7 +214,7 @@ impl Store {
         Ok(reply)
     }
 
-    fn undo(&self, key: u64, previous_value: Option<u64>) {
+    fn undo_write(&self, key: u64, previous_value: Option<u64>) {
         let mut registers = self.registers.borrow_mut();
         match previous_value {
             Some(value) => registers.insert(key, value),
@@ -223,28 +223,28 @@ impl Store {
     }
 }
 
-fn missing() -> Error {
+fn missing_key_error() -> Error {
     Error::key_does_not_exist("never written")
 }
 
 fn run(bug: Bug, profile: FaultProfile, seed: Seed) -> Run {
     let disk = Disk::default();
-    let make = move |_: &Context| Store {
+    let make_node = move |_: &Context| Store {
         bug,
         registers: (*disk).clone(),
         disk: Rc::clone(&disk),
     };
-    let nodes = Simulation::new(seed).nodes(3, make);
+    let nodes = Simulation::new(seed).nodes(3, make_node);
     let load = Load::of(workload::LinKv).rate(200.0).time_limit(secs(10));
     profile.apply_to(nodes).run(load.concurrency(6))
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_store_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

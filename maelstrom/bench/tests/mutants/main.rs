@@ -1,4 +1,5 @@
-//! Deliberately broken nodes that the checkers must reject, and the table of their anomalies.
+//! Tests the checkers with *mutants*: deliberately broken nodes that the checkers must reject. Also generates the table
+//! of mutants in the README.
 
 mod every_seed;
 mod headlines;

@@ -1,4 +1,4 @@
-//! A shop on one node, and typical mistakes in it.
+//! A single-node shop, and mutants of it that make typical mistakes.
 //!
 //! The shop runs on n0, and the other nodes forward every request to it. Each mutant has one flaw.
 
@@ -19,28 +19,28 @@ use crate::world::FaultProfile;
 enum Flaw {
     #[default]
     None,
-    ChecksThenTakes,
+    ChecksStockNonAtomically,
     ReadsStockFromCopy,
     ReadsStatusFromCopy,
-    DecidesAgain,
+    RedecidesRejectedOrders,
     DropsOrders,
     DropsEarlyPayments,
     DropsRestocks,
     PaysTwice,
-    RestocksAgain,
+    CountsRestocksTwice,
     RejectsAtRandom,
     KeepsPartOfRejectedOrder,
     CountsOnlyLocalOrders,
     CountsRepeatedOrders,
     RefusesStatistics,
     InventsPayments,
-    StockIsText,
+    StockIsString,
 }
 
 macro_rules! mutant {
-    ($flaw:ident: $what:literal => $anomaly:literal) => {
+    ($flaw:ident: $description:literal => $anomaly:literal) => {
         Mutant {
-            flaw: $what,
+            flaw: $description,
             profile: FaultProfile::LowLatency,
             anomaly: $anomaly,
             run: |profile, seed| run(Flaw::$flaw, profile, seed),
@@ -52,27 +52,27 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::Orders,
     |profile, seed| run(Flaw::None, profile, seed),
     &[
-        mutant!(ChecksThenTakes: "check the stock and reduce it in two steps" => "oversold"),
+        mutant!(ChecksStockNonAtomically: "check the stock and reduce it in two steps" => "oversold"),
         mutant!(ReadsStockFromCopy: "read stock from a copy that lags" => "stock-out-of-bounds"),
         mutant!(ReadsStatusFromCopy: "read orders from a copy that lags" => "stale-status"),
-        mutant!(DecidesAgain: "decide a rejected order again when it is repeated" => "decision-changed"),
+        mutant!(RedecidesRejectedOrders: "decide a rejected order again when it is repeated" => "decision-changed"),
         mutant!(DropsOrders: "accept one order in ten without storing it" => "lost-order"),
         mutant!(DropsEarlyPayments: "drop payments that come before their order" => "lost-payment"),
         mutant!(DropsRestocks: "acknowledge one restock in three without storing it" => "lost-restock"),
         mutant!(PaysTwice: "accept a second payment for an order" => "double-payment"),
-        mutant!(RestocksAgain: "count a repeated restock again" => "counted-twice"),
+        mutant!(CountsRestocksTwice: "count a repeated restock again" => "counted-twice"),
         mutant!(RejectsAtRandom: "reject one order in ten" => "unjustified-rejection"),
         mutant!(KeepsPartOfRejectedOrder: "keep the first line of an order whose second line fails" => "leak"),
         mutant!(CountsOnlyLocalOrders: "count only the orders that they received themselves" => "nodes-disagree"),
         mutant!(CountsRepeatedOrders: "count repeated orders in the statistics" => "wrong-statistics"),
         mutant!(RefusesStatistics: "have no statistics at n2" => "no-final-answer"),
         mutant!(InventsPayments: "show payments that do not exist" => "phantom"),
-        mutant!(StockIsText: "send the stock as a string" => "malformed-reply"),
+        mutant!(StockIsString: "send the stock as a string" => "malformed-reply"),
     ],
 );
 
 /// The interval at which the stale copy is refreshed.
-const LAG: Duration = ms(400);
+const COPY_REFRESH_INTERVAL: Duration = ms(400);
 
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -107,7 +107,7 @@ struct Order {
     payments: Vec<String>,
 }
 
-/// The number of orders and of units sold, by product.
+/// The number of orders and the number of units sold, per product.
 type Statistics = BTreeMap<String, (u64, i64)>;
 
 #[derive(Clone, Default)]
@@ -125,11 +125,11 @@ impl Shop {
             .is_some_and(|stock| stock >= quantity)
     }
 
-    fn take(&mut self, (product, quantity): &(String, i64)) {
+    fn deduct_stock(&mut self, (product, quantity): &(String, i64)) {
         *self.stock.entry(product.clone()).or_default() -= quantity;
     }
 
-    fn count(statistics: &mut Statistics, lines: &[(String, i64)]) {
+    fn add_to_statistics(statistics: &mut Statistics, lines: &[(String, i64)]) {
         for (product, quantity) in lines {
             let (orders, sold) = statistics.entry(product.clone()).or_default();
             *orders += 1;
@@ -137,7 +137,7 @@ impl Shop {
         }
     }
 
-    /// Returns the status of an order, and its effective payment.
+    /// Returns the status of an order, and the payment that paid for it, if any.
     fn status(&self, order: &str) -> (&'static str, Option<&str>) {
         let order = self.orders.get(order);
         let payment = order.and_then(|order| order.payments.first());
@@ -155,9 +155,9 @@ struct ShopNode {
     flaw: Flaw,
     shop: RefCell<Shop>,
     copy: RefCell<Shop>,
-    /// The orders that this node received.
+    /// Statistics that cover only the orders that this node forwarded.
     local_statistics: RefCell<Statistics>,
-    requests: Cell<u64>,
+    injection_checks: Cell<u64>,
 }
 
 impl ShopNode {
@@ -168,55 +168,60 @@ impl ShopNode {
         }
     }
 
-    /// Returns true for one request in `one_in`, if the shop has this flaw.
-    fn triggers(&self, flaw: Flaw, one_in: u64) -> bool {
-        self.requests.set(self.requests.get() + 1);
-        self.flaw == flaw && self.requests.get().is_multiple_of(one_in)
+    /// Returns whether to inject `flaw` now. This is the case if the node has the flaw and the number of calls so far
+    /// is a multiple of `one_in`.
+    fn should_inject(&self, flaw: Flaw, one_in: u64) -> bool {
+        self.injection_checks.set(self.injection_checks.get() + 1);
+        self.flaw == flaw && self.injection_checks.get().is_multiple_of(one_in)
     }
 
-    fn shop_or_copy(&self, reads_copy: Flaw) -> Ref<'_, Shop> {
-        match self.flaw == reads_copy {
-            true => self.copy.borrow(),
-            false => self.shop.borrow(),
+    /// Returns the stale copy of the shop if the node has `stale_read_flaw`, and otherwise the current shop.
+    fn shop_or_copy(&self, stale_read_flaw: Flaw) -> Ref<'_, Shop> {
+        if self.flaw == stale_read_flaw {
+            self.copy.borrow()
+        } else {
+            self.shop.borrow()
         }
     }
 
-    async fn order(&self, id: String, lines: Vec<(String, i64)>) -> &'static str {
+    async fn place_order(&self, id: String, lines: Vec<(String, i64)>) -> &'static str {
         let status_name = |accepted| if accepted { "accepted" } else { "rejected" };
-        let decided = self
+        let previous_decision = self
             .shop
             .borrow()
             .orders
             .get(&id)
             .and_then(|order| order.accepted);
-        if let Some(accepted) = decided.filter(|it| *it || self.flaw != Flaw::DecidesAgain) {
+        if let Some(accepted) = previous_decision
+            .filter(|was_accepted| *was_accepted || self.flaw != Flaw::RedecidesRejectedOrders)
+        {
             if accepted && self.flaw == Flaw::CountsRepeatedOrders {
-                Shop::count(&mut self.shop.borrow_mut().statistics, &lines);
+                Shop::add_to_statistics(&mut self.shop.borrow_mut().statistics, &lines);
             }
             return status_name(accepted);
         }
-        if self.triggers(Flaw::DropsOrders, 10) {
+        if self.should_inject(Flaw::DropsOrders, 10) {
             return "accepted";
         }
         let mut accepted = lines.iter().all(|line| self.shop.borrow().has_stock(line));
-        if self.flaw == Flaw::ChecksThenTakes {
+        if self.flaw == Flaw::ChecksStockNonAtomically {
             sleep(ms(100)).await;
         }
-        if self.triggers(Flaw::RejectsAtRandom, 10) {
+        if self.should_inject(Flaw::RejectsAtRandom, 10) {
             accepted = false;
         }
         let mut shop = self.shop.borrow_mut();
         shop.orders.entry(id).or_default().accepted = Some(accepted);
         if accepted {
-            lines.iter().for_each(|line| shop.take(line));
-            Shop::count(&mut shop.statistics, &lines);
+            lines.iter().for_each(|line| shop.deduct_stock(line));
+            Shop::add_to_statistics(&mut shop.statistics, &lines);
         } else if self.flaw == Flaw::KeepsPartOfRejectedOrder && shop.has_stock(&lines[0]) {
-            shop.take(&lines[0]);
+            shop.deduct_stock(&lines[0]);
         }
         status_name(accepted)
     }
 
-    fn pay(&self, id: String, payment: String) -> &'static str {
+    fn apply_payment(&self, id: String, payment: String) -> &'static str {
         let mut shop = self.shop.borrow_mut();
         let is_early = shop
             .orders
@@ -237,27 +242,27 @@ impl ShopNode {
         }
     }
 
-    async fn answer(&self, request: Request) -> Value {
+    async fn execute(&self, request: Request) -> Value {
         match request {
             Request::Restock {
                 restock,
                 product,
                 quantity,
             } => {
-                let is_dropped = self.triggers(Flaw::DropsRestocks, 3);
+                let is_dropped = self.should_inject(Flaw::DropsRestocks, 3);
                 let mut shop = self.shop.borrow_mut();
                 let is_new = shop.restocks.insert(restock);
-                if !is_dropped && (is_new || self.flaw == Flaw::RestocksAgain) {
+                if !is_dropped && (is_new || self.flaw == Flaw::CountsRestocksTwice) {
                     *shop.stock.entry(product).or_default() += quantity;
                 }
                 json!({ "type": "restock_ok" })
             }
             Request::Order { order, lines } => {
-                let status = self.order(order, lines).await;
+                let status = self.place_order(order, lines).await;
                 json!({ "type": "order_ok", "status": status })
             }
             Request::Pay { order, payment } => {
-                json!({ "type": "pay_ok", "status": self.pay(order, payment) })
+                json!({ "type": "pay_ok", "status": self.apply_payment(order, payment) })
             }
             Request::Status { order } => {
                 let shop = self.shop_or_copy(Flaw::ReadsStatusFromCopy);
@@ -271,7 +276,9 @@ impl ShopNode {
                 let shop = self.shop_or_copy(Flaw::ReadsStockFromCopy);
                 let stock = shop.stock.get(&product).copied().unwrap_or_default();
                 match self.flaw {
-                    Flaw::StockIsText => json!({ "type": "stock_ok", "stock": stock.to_string() }),
+                    Flaw::StockIsString => {
+                        json!({ "type": "stock_ok", "stock": stock.to_string() })
+                    }
                     _ => json!({ "type": "stock_ok", "stock": stock }),
                 }
             }
@@ -296,7 +303,7 @@ impl ShopNode {
         if let (Request::Order { lines, .. }, "accepted") =
             (&request, reply["status"].as_str().unwrap_or_default())
         {
-            Shop::count(&mut self.local_statistics.borrow_mut(), lines);
+            Shop::add_to_statistics(&mut self.local_statistics.borrow_mut(), lines);
         }
         Ok(reply)
     }
@@ -312,15 +319,16 @@ impl Node for ShopNode {
             return Err(Error::temporarily_unavailable("no statistics here"));
         }
         let is_local = is_statistics && self.flaw == Flaw::CountsOnlyLocalOrders;
-        match cx.id() == "n0" || is_local {
-            true => Ok(self.answer(request).await),
-            false => self.forward(request, cx).await,
+        if cx.id() == "n0" || is_local {
+            Ok(self.execute(request).await)
+        } else {
+            self.forward(request, cx).await
         }
     }
 
     async fn background(&self, _: &Context) {
         loop {
-            sleep(LAG).await;
+            sleep(COPY_REFRESH_INTERVAL).await;
             let snapshot = self.shop.borrow().clone();
             self.copy.replace(snapshot);
         }
@@ -337,11 +345,11 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_shop_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

@@ -1,5 +1,5 @@
-//! A PN-counter CRDT, and typical mistakes in it, which the checker must reject. One mutant is the first step of the
-//! lesson. Each of the others differs from the correct counter in one line.
+//! A PN-counter CRDT, and mutants of it that make typical mistakes. The checker must reject every mutant. One mutant is
+//! the first solution from the pn-counter lesson. Each of the others differs from the correct counter in one line.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,13 +19,13 @@ use crate::world::FaultProfile;
 enum Flaw {
     None,
     /// A node keeps the greater of two totals, as if totals could only grow.
-    Maximum,
+    KeepsMaximum,
     /// A node adds a received total to the previous total, as if it were a delta.
-    Sum,
-    /// A node keeps the total that arrived last, although messages overtake each other.
-    LastArrival,
-    /// A restarted node keeps its name, but its sequence numbers start over.
-    KeepsName,
+    AddsTotals,
+    /// A node keeps the total that arrived last, although messages can arrive out of order.
+    KeepsLastReceived,
+    /// A restarted node reuses its incarnation name, but its sequence numbers start over.
+    ReusesIncarnationName,
 }
 
 pub static SUITE: MutantSuite = MutantSuite::new(
@@ -34,27 +34,27 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &[
         Mutant {
             flaw: "merge totals by their maximum",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "impossible sum",
-            run: |profile, seed| run(Flaw::Maximum, profile, seed),
+            run: |profile, seed| run(Flaw::KeepsMaximum, profile, seed),
         },
         Mutant {
             flaw: "add received totals as if they were deltas",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "impossible sum",
-            run: |profile, seed| run(Flaw::Sum, profile, seed),
+            run: |profile, seed| run(Flaw::AddsTotals, profile, seed),
         },
         Mutant {
             flaw: "keep the total that arrived last",
             profile: FaultProfile::Reordering,
             anomaly: "impossible sum",
-            run: |profile, seed| run(Flaw::LastArrival, profile, seed),
+            run: |profile, seed| run(Flaw::KeepsLastReceived, profile, seed),
         },
         Mutant {
             flaw: "keep their name after a restart but not their total",
             profile: FaultProfile::Kills,
             anomaly: "impossible sum",
-            run: |profile, seed| run(Flaw::KeepsName, profile, seed),
+            run: |profile, seed| run(Flaw::ReusesIncarnationName, profile, seed),
         },
         Mutant {
             flaw: "send each change to the others only once",
@@ -65,7 +65,8 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// The sequence number and the total of each node incarnation.
+/// The sequence number and the total of each incarnation of a node. An incarnation lasts from a start to the next
+/// crash.
 type Totals = BTreeMap<String, (u64, i64)>;
 
 struct PnCounter {
@@ -85,7 +86,7 @@ enum Request {
 impl PnCounter {
     fn new(flaw: Flaw, cx: &Context) -> Self {
         let incarnation: u32 = match flaw {
-            Flaw::KeepsName => 0,
+            Flaw::ReusesIncarnationName => 0,
             _ => cx.rng().random(),
         };
         Self {
@@ -106,16 +107,16 @@ impl PnCounter {
 
     fn merge(&self, received: Totals) {
         let mut totals = self.totals.borrow_mut();
-        for (name, (number, total)) in received {
+        for (name, (sequence, total)) in received {
             if name == self.incarnation_name {
                 continue;
             }
-            let stored = totals.entry(name).or_default();
+            let entry = totals.entry(name).or_default();
             match self.flaw {
-                Flaw::Maximum => *stored = (number, total.max(stored.1)),
-                Flaw::Sum if number > stored.0 => *stored = (number, total + stored.1),
-                Flaw::LastArrival => *stored = (number, total),
-                _ => *stored = (*stored).max((number, total)),
+                Flaw::KeepsMaximum => *entry = (sequence, total.max(entry.1)),
+                Flaw::AddsTotals if sequence > entry.0 => *entry = (sequence, total + entry.1),
+                Flaw::KeepsLastReceived => *entry = (sequence, total),
+                _ => *entry = (*entry).max((sequence, total)),
             }
         }
     }
@@ -129,8 +130,8 @@ impl Node for PnCounter {
         match request {
             Request::Add { delta } => {
                 let mut totals = self.totals.borrow_mut();
-                let (number, total) = totals.entry(self.incarnation_name.clone()).or_default();
-                (*number, *total) = (*number + 1, *total + delta);
+                let (sequence, total) = totals.entry(self.incarnation_name.clone()).or_default();
+                (*sequence, *total) = (*sequence + 1, *total + delta);
                 drop(totals);
                 self.send_totals(cx);
                 Ok(Some(json!({ "type": "add_ok" })))
@@ -162,7 +163,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
     )
 }
 
-/// Runs the first step of the pn-counter lesson.
+/// Runs the first solution from the pn-counter lesson.
 fn run_lesson_step(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
@@ -178,11 +179,11 @@ fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_counter_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

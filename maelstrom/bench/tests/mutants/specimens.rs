@@ -1,7 +1,7 @@
-//! The mutants of a workload, and the shared assertions that its checker rejects them.
+//! Defines mutants (deliberately broken nodes), and the assertions that every workload's mutant tests share.
 //!
 //! Every mutant has a correct version, which must pass under the same faults and seeds. This shows that the checker
-//! rejects the flaw, and not the simple implementation.
+//! rejects the mutant because of its flaw, and not because the implementation is simplistic.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -18,8 +18,8 @@ use eddy_bench::workload::{EchoAnalysis, UniqueIdsAnalysis, Workload};
 
 use crate::world::FaultProfile;
 
-/// The number of seeds. Each mutant must be rejected on at least one.
-const SEEDS: u64 = 20;
+/// The number of seeds to try. Each mutant must be rejected with at least one of them.
+const MAX_SEEDS: u64 = 20;
 
 /// The budget for shrinking a mutant's run, in multiples of the original run's cost.
 const SHRINK_BUDGET: u64 = 20;
@@ -27,9 +27,9 @@ const SHRINK_BUDGET: u64 = 20;
 /// A function that runs nodes under a fault profile.
 pub type Scenario = fn(FaultProfile, Seed) -> Run;
 
-/// Nodes with one flaw.
+/// A node implementation with one deliberate flaw.
 pub struct Mutant {
-    /// The flaw, as a clause whose subject is the nodes.
+    /// A description of the flaw that completes the sentence "Nodes that ...", such as "never answer".
     pub flaw: &'static str,
     /// The network and the faults that expose the flaw.
     pub profile: FaultProfile,
@@ -41,7 +41,7 @@ pub struct Mutant {
 /// The mutants of one workload, and their correct version.
 pub struct MutantSuite {
     pub workload: &'static dyn Workload,
-    correct: Scenario,
+    run_correct_version: Scenario,
     pub mutants: &'static [Mutant],
     seeds_needed: OnceLock<Vec<Result<u64, String>>>,
 }
@@ -49,63 +49,64 @@ pub struct MutantSuite {
 impl MutantSuite {
     pub const fn new(
         workload: &'static dyn Workload,
-        correct: Scenario,
+        run_correct_version: Scenario,
         mutants: &'static [Mutant],
     ) -> Self {
         Self {
             workload,
-            correct,
+            run_correct_version,
             mutants,
             seeds_needed: OnceLock::new(),
         }
     }
 
-    /// Runs the correct version once under the faults of each mutant.
+    /// Runs the correct version once under each fault profile that the mutants use.
     pub fn correct_runs(&self) -> impl Iterator<Item = Run> {
         let profiles: BTreeSet<FaultProfile> =
             self.mutants.iter().map(|mutant| mutant.profile).collect();
         profiles
             .into_iter()
-            .map(|profile| (self.correct)(profile, Seed(0)))
+            .map(|profile| (self.run_correct_version)(profile, Seed(0)))
     }
 
-    /// Returns the number of seeds needed to reject each mutant for its flaw. If no seed exposes the flaw, the error
-    /// lists the anomalies that were found instead. The result is cached.
+    /// Returns, for each mutant, how many seeds were tried before the checker reported the expected anomaly. If no seed
+    /// exposes the flaw, the entry is an error that lists the anomalies found instead. The result is cached.
     pub fn seeds_needed(&self) -> &[Result<u64, String>] {
         self.seeds_needed
             .get_or_init(|| self.mutants.iter().map(Mutant::seeds_needed).collect())
     }
 
-    /// Returns the number of events that explain each mutant's smallest failing run, or `None` where the workload's
-    /// checker accepts the run.
+    /// Shrinks each mutant's failing run, and returns the number of events in the explanation of the shrunk run. An
+    /// entry is `None` if the workload's checker accepts the run.
     pub fn shrunk_event_counts(&self) -> Vec<Option<usize>> {
-        let smallest = (0..self.mutants.len()).map(|number| self.smallest(number));
-        let lengths = smallest.map(|smallest| {
-            let events = story(&smallest?);
+        let runs = (0..self.mutants.len()).map(|index| self.smallest_failing_run(index));
+        let event_counts = runs.map(|run| {
+            let events = story(&run?);
             assert!(
                 !events.is_empty() && events.len() <= EVENTS_MAX,
                 "{events:?}"
             );
             Some(events.len())
         });
-        lengths.collect()
+        event_counts.collect()
     }
 
-    /// Returns the smallest failing run of the mutant with index `number`, or `None` if the workload's checker accepts
-    /// the run.
+    /// Shrinks the failing run of the mutant at `index`, and returns the smallest run that still fails. Returns `None`
+    /// if the workload's checker accepts the run.
     ///
     /// # Panics
     ///
-    /// Panics if the correct version also fails in the shrunk scenario, which would mean that no node can pass it.
-    pub fn smallest(&self, number: usize) -> Option<Run> {
-        let mutant = &self.mutants[number];
-        let needed = self.seeds_needed()[number].as_ref().ok()?;
-        let seed = Seed(needed.checked_sub(1)?);
-        let runner_for = |nodes: Scenario| move || nodes(mutant.profile, seed);
-        let [smallest, correct_run] = shrink_beside(
+    /// Panics if the correct version also fails in the shrunk scenario, because that would mean that no implementation
+    /// can pass the scenario.
+    pub fn smallest_failing_run(&self, index: usize) -> Option<Run> {
+        let mutant = &self.mutants[index];
+        let seed_count = self.seeds_needed()[index].as_ref().ok()?;
+        let seed = Seed(seed_count.checked_sub(1)?);
+        let runner_for = |scenario: Scenario| move || scenario(mutant.profile, seed);
+        let [smallest_run, correct_run] = shrink_beside(
             SHRINK_BUDGET,
             runner_for(mutant.run),
-            runner_for(self.correct),
+            runner_for(self.run_correct_version),
         )?;
         let results = correct_run.results();
         assert_ne!(
@@ -115,42 +116,47 @@ impl MutantSuite {
             mutant.flaw,
             results.explanation().unwrap_or_default()
         );
-        Some(smallest)
+        Some(smallest_run)
     }
 
-    /// Asserts that every mutant is rejected for its flaw.
-    pub fn assert_rejected(&self) {
+    /// Asserts that the checker rejects every mutant with the expected anomaly.
+    pub fn assert_mutants_rejected(&self) {
         let outcomes = self.mutants.iter().zip(self.seeds_needed());
-        let undetected: Vec<String> = outcomes
+        let undetected_mutants: Vec<String> = outcomes
             .filter_map(|(mutant, outcome)| {
-                let seen = outcome.as_ref().err()?;
+                let other_anomalies = outcome.as_ref().err()?;
                 Some(format!(
-                    "nodes that {} show no {}: {seen}",
+                    "nodes that {} show no {}: {other_anomalies}",
                     mutant.flaw, mutant.anomaly
                 ))
             })
             .collect();
-        assert!(undetected.is_empty(), "{}", undetected.join("\n"));
+        assert!(
+            undetected_mutants.is_empty(),
+            "{}",
+            undetected_mutants.join("\n")
+        );
     }
 
-    /// Asserts that the correct version passes under the faults of every mutant, with every seed that the mutant needs.
+    /// Asserts that the correct version passes with every combination of fault profile and seed that was tried for a
+    /// mutant.
     pub fn assert_correct_version_accepted(&self) {
-        let mut tried = BTreeSet::new();
-        for (mutant, needed) in self.mutants.iter().zip(self.seeds_needed()) {
-            for seed in 0..*needed.as_ref().unwrap_or(&SEEDS) {
-                if tried.insert((mutant.profile, seed)) {
-                    (self.correct)(mutant.profile, Seed(seed)).assert_safe();
+        let mut tried_scenarios = BTreeSet::new();
+        for (mutant, seed_count) in self.mutants.iter().zip(self.seeds_needed()) {
+            for seed in 0..*seed_count.as_ref().unwrap_or(&MAX_SEEDS) {
+                if tried_scenarios.insert((mutant.profile, seed)) {
+                    (self.run_correct_version)(mutant.profile, Seed(seed)).assert_safe();
                 }
             }
         }
-        assert!(!tried.is_empty(), "there are no mutants");
+        assert!(!tried_scenarios.is_empty(), "there are no mutants");
     }
 }
 
 impl Mutant {
     fn seeds_needed(&self) -> Result<u64, String> {
-        let mut seen = BTreeSet::new();
-        for seed in 0..SEEDS {
+        let mut other_anomalies = BTreeSet::new();
+        for seed in 0..MAX_SEEDS {
             let run = (self.run)(self.profile, Seed(seed));
             assert!(run.failure().is_none(), "{:?}", run.failure());
             let anomalies = anomalies(&run);
@@ -163,48 +169,48 @@ impl Mutant {
                 );
                 return Ok(seed + 1);
             }
-            seen.extend(anomalies);
+            other_anomalies.extend(anomalies);
         }
-        Err(format!("{seen:?} on {SEEDS} seeds"))
+        Err(format!("{other_anomalies:?} on {MAX_SEEDS} seeds"))
     }
 }
 
 /// Returns the names of a run's anomalies, using Jepsen's names where they exist.
 fn anomalies(run: &Run) -> BTreeSet<String> {
     let results = run.results();
-    let mut found = BTreeSet::new();
+    let mut names = BTreeSet::new();
     if results.stats().verdict() == Verdict::Invalid {
-        found.insert("nothing succeeds".to_owned());
+        names.insert("nothing succeeds".to_owned());
     }
     if results.workload().verdict() != Verdict::Invalid {
-        return found;
+        return names;
     }
     if results.workload_as::<EchoAnalysis>().is_some() {
-        found.insert("mismatch".to_owned());
+        names.insert("mismatch".to_owned());
     }
     if results.workload_as::<UniqueIdsAnalysis>().is_some() {
-        found.insert("duplicated".to_owned());
+        names.insert("duplicated".to_owned());
     }
     if results.workload_as::<LinKvAnalysis>().is_some() {
-        found.insert("not linearizable".to_owned());
+        names.insert("not linearizable".to_owned());
     }
     if let Some(set) = results.workload_as::<SetAnalysis>()
         && !set.lost.is_empty()
     {
-        found.insert("lost".to_owned());
+        names.insert("lost".to_owned());
     }
     if let Some(counter) = results.workload_as::<CounterAnalysis>()
         && !counter.errors.is_empty()
     {
-        found.insert("impossible sum".to_owned());
+        names.insert("impossible sum".to_owned());
     }
     if let Some(log) = results.workload_as::<LogAnalysis>() {
-        found.extend(log.errors().keys().map(|error| error.name().to_owned()));
+        names.extend(log.errors().keys().map(|error| error.name().to_owned()));
     }
     if let Some(txn) = results.workload_as::<TxnAnalysis>() {
-        found.extend(txn.anomaly_types().into_iter().map(str::to_owned));
+        names.extend(txn.anomaly_types().into_iter().map(str::to_owned));
     }
     let findings = results.workload().findings().into_iter();
-    found.extend(findings.map(|finding| finding.anomaly));
-    found
+    names.extend(findings.map(|finding| finding.anomaly));
+    names
 }

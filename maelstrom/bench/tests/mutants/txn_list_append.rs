@@ -1,7 +1,7 @@
 //! Broken list databases, each of which the txn-list-append checker must reject.
 //!
-//! Each mutant adds one bug to the same small database, in which the first node executes transactions, and the others
-//! forward them to it. The database without a bug passes under the same faults.
+//! Each mutant adds one bug to the same small database. The first node is the primary: it executes all transactions,
+//! and the other nodes forward their transactions to it. The bug-free database passes under the same faults.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,13 +15,13 @@ use tokio::time::sleep;
 use crate::specimens::{Mutant, MutantSuite};
 use crate::world::FaultProfile;
 
-/// The bug of a database.
+/// The bug that is injected into the database.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Bug {
     /// No bug.
     None,
     /// Transactions read a snapshot, and the second writer of a key is aborted. This is snapshot isolation, which
-    /// allows two transactions that each read a key that the other writes.
+    /// allows write skew: two transactions can both commit although each reads a key that the other writes.
     WriteSkew,
     /// Transactions read a snapshot, and the last writer wins.
     LostUpdate,
@@ -31,7 +31,7 @@ enum Bug {
     IntermediateRead,
     /// Every node serves read-only transactions from its own stale replica.
     StaleRead,
-    /// A node that cannot reach the first node takes over without a majority.
+    /// A node that cannot reach the primary takes over without a majority.
     SplitBrain,
 }
 
@@ -71,7 +71,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
         },
         Mutant {
             flaw: "decide without a majority",
-            profile: FaultProfile::OneCutOff,
+            profile: FaultProfile::IsolatedNode,
             anomaly: "incompatible-order",
             run: |profile, seed| run(Bug::SplitBrain, profile, seed),
         },
@@ -89,7 +89,7 @@ enum Request {
     Txn {
         txn: Vec<MicroOp>,
     },
-    /// A copy of the lists, sent from the first node to the others.
+    /// A copy of the lists, sent from the primary to the other nodes.
     Copy {
         lists: Vec<(u64, Vec<u64>)>,
     },
@@ -118,13 +118,13 @@ impl Node for Database {
                 return Ok(None);
             }
         };
-        let first = &*cx.nodes()[0];
-        let read_only = txn.iter().all(|(f, ..)| f == "r");
-        if first == cx.id() || (read_only && self.bug == Bug::StaleRead) {
+        let primary = &*cx.nodes()[0];
+        let is_read_only = txn.iter().all(|(f, ..)| f == "r");
+        if primary == cx.id() || (is_read_only && self.bug == Bug::StaleRead) {
             return self.execute(txn, cx).await.map(Some);
         }
         let request = Request::Txn { txn };
-        match cx.call_within(ms(300), first, &request).await {
+        match cx.call_within(ms(300), primary, &request).await {
             Err(error) if self.bug == Bug::SplitBrain && !error.is_definite() => {
                 let Request::Txn { txn } = request else {
                     unreachable!("the other nodes forward transactions")
@@ -140,29 +140,32 @@ impl Database {
     async fn execute(&self, mut txn: Vec<MicroOp>, cx: &Context) -> Result<Reply> {
         match self.bug {
             Bug::WriteSkew | Bug::LostUpdate => {
-                let before = self.lists.borrow().clone();
-                let mut snapshot = before.clone();
-                txn.iter_mut().for_each(|op| perform(op, &mut snapshot));
+                let original_lists = self.lists.borrow().clone();
+                let mut snapshot = original_lists.clone();
+                txn.iter_mut()
+                    .for_each(|op| apply_micro_op(op, &mut snapshot));
                 sleep(ms(20)).await;
-                let written = written(&txn);
+                let written_keys = written_keys(&txn);
                 let mut lists = self.lists.borrow_mut();
-                let has_conflict = written.iter().any(|key| lists.get(key) != before.get(key));
+                let has_conflict = written_keys
+                    .iter()
+                    .any(|key| lists.get(key) != original_lists.get(key));
                 if self.bug == Bug::WriteSkew && has_conflict {
                     return Err(Error::txn_conflict(
                         "another transaction wrote the same key",
                     ));
                 }
-                lists.extend(written.iter().map(|key| (*key, snapshot[key].clone())));
+                lists.extend(written_keys.iter().map(|key| (*key, snapshot[key].clone())));
             }
             Bug::IntermediateRead => {
                 for op in &mut txn {
-                    perform(op, &mut self.lists.borrow_mut());
+                    apply_micro_op(op, &mut self.lists.borrow_mut());
                     sleep(ms(5)).await;
                 }
             }
             _ => {
                 txn.iter_mut()
-                    .for_each(|op| perform(op, &mut self.lists.borrow_mut()));
+                    .for_each(|op| apply_micro_op(op, &mut self.lists.borrow_mut()));
                 if self.bug == Bug::DirtyRead && cx.rng().random_bool(0.2) {
                     sleep(ms(20)).await;
                     self.roll_back(&txn);
@@ -180,12 +183,12 @@ impl Database {
         let mut lists = self.lists.borrow_mut();
         for (_, key, element) in txn.iter().filter(|(f, ..)| f == "append") {
             let list = lists.entry(*key).or_default();
-            list.retain(|it| Some(*it) != element.as_u64());
+            list.retain(|item| Some(*item) != element.as_u64());
         }
     }
 }
 
-fn perform((f, key, value): &mut MicroOp, lists: &mut Lists) {
+fn apply_micro_op((f, key, value): &mut MicroOp, lists: &mut Lists) {
     match (f.as_str(), value.as_u64()) {
         ("append", Some(element)) => lists.entry(*key).or_default().push(element),
         _ => {
@@ -196,17 +199,17 @@ fn perform((f, key, value): &mut MicroOp, lists: &mut Lists) {
     }
 }
 
-fn written(txn: &[MicroOp]) -> Vec<u64> {
+fn written_keys(txn: &[MicroOp]) -> Vec<u64> {
     let appends = txn.iter().filter(|(f, ..)| f == "append");
     appends.map(|(_, key, _)| *key).collect()
 }
 
 fn run(bug: Bug, profile: FaultProfile, seed: Seed) -> Run {
-    let make = move |_: &Context| Database {
+    let make_node = move |_: &Context| Database {
         bug,
         lists: RefCell::default(),
     };
-    let nodes = Simulation::new(seed).nodes(3, make);
+    let nodes = Simulation::new(seed).nodes(3, make_node);
     let load = Load::of(workload::TxnListAppend).rate(100.0);
     profile
         .apply_to(nodes)
@@ -214,11 +217,11 @@ fn run(bug: Bug, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_database_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

@@ -1,5 +1,5 @@
-//! Register databases with one flaw each. The checker must reject each of them for its flaw, at the isolation level
-//! that forbids the flaw.
+//! Mutants for the txn-rw-register workload. Each is a database with one flaw. The checker must report the matching
+//! anomaly at an isolation level that forbids the flaw.
 //!
 //! Each database must also pass at the strongest isolation level that it provides, which shows that it is not rejected
 //! for the wrong reason.
@@ -24,67 +24,67 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &[
         Mutant {
             flaw: "undo a transaction that others have read (checked for read committed)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "G1a",
             run: |profile, seed| run::<RollsBack>("read-committed", profile, seed),
         },
         Mutant {
             flaw: "show each write of a transaction at once (checked for read committed)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "G1b",
-            run: |profile, seed| run::<StepByStep>("read-committed", profile, seed),
+            run: |profile, seed| run::<WritesInPlace>("read-committed", profile, seed),
         },
         Mutant {
             flaw: "show all writes before they read (checked for read committed)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "G1c",
-            run: |profile, seed| run::<WritesFirst>("read-committed", profile, seed),
+            run: |profile, seed| run::<WritesBeforeReading>("read-committed", profile, seed),
         },
         Mutant {
             flaw: "read values before they are written (checked for read uncommitted)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "cyclic-versions",
             run: |profile, seed| run::<ReadsPendingWrites>("read-uncommitted", profile, seed),
         },
         Mutant {
             flaw: "do not see their own writes (checked for read atomic)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "internal",
             run: |profile, seed| run::<IgnoresOwnWrites>("read-atomic", profile, seed),
         },
         Mutant {
             flaw: "read from before and after another transaction (checked for consistent view)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "G-single-item",
-            run: |profile, seed| run::<ReadsCommitted>("consistent-view", profile, seed),
+            run: |profile, seed| run::<ReadCommitted>("consistent-view", profile, seed),
         },
         Mutant {
             flaw: "overwrite what another transaction wrote after their snapshot (checked for cursor stability)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "lost-update",
             run: |profile, seed| run::<NoConflictCheck>("cursor-stability", profile, seed),
         },
         Mutant {
             flaw: "refuse only the second of two writes to a snapshot (checked for serializable)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "G2-item",
-            run: |profile, seed| run::<Snapshots>("serializable", profile, seed),
+            run: |profile, seed| run::<SnapshotIsolation>("serializable", profile, seed),
         },
         Mutant {
             flaw: "read from a copy that lags (checked for strict serializable)",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "G-single-item-realtime",
-            run: |profile, seed| run::<Stale>("strict-serializable", profile, seed),
+            run: |profile, seed| run::<StaleReplica>("strict-serializable", profile, seed),
         },
     ],
 );
 
-/// A way of executing transactions on one node.
+/// A single-node transaction engine.
 trait Database: Default + 'static {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()>;
 }
 
-/// `[f, key, value]`.
+/// A micro-operation: `[f, key, value]`.
 type MicroOp = (Function, i64, Option<i64>);
 
 type Registers = BTreeMap<i64, i64>;
@@ -109,7 +109,7 @@ enum Reply {
     TxnOk { txn: Vec<MicroOp> },
 }
 
-/// The node of a database.
+/// A node that serves transactions from a [`Database`].
 struct Server<D>(D);
 
 impl<D: Database> Node for Server<D> {
@@ -123,12 +123,12 @@ impl<D: Database> Node for Server<D> {
 }
 
 /// Sleeps for a random time, so that other transactions can run.
-async fn pause(cx: &Context) {
-    let pause = Duration::from_millis(cx.rng().random_range(0..10));
-    tokio::time::sleep(pause).await;
+async fn random_pause(cx: &Context) {
+    let duration = Duration::from_millis(cx.rng().random_range(0..10));
+    tokio::time::sleep(duration).await;
 }
 
-/// Returns the last write of a transaction to each of its registers.
+/// Returns the last value that the transaction writes to each register.
 fn last_writes(txn: &[MicroOp]) -> Registers {
     let writes = txn.iter().filter(|(function, ..)| *function == W);
     writes
@@ -136,8 +136,9 @@ fn last_writes(txn: &[MicroOp]) -> Registers {
         .collect()
 }
 
-/// Executes a transaction against `read`, with its own writes buffered, and returns those writes.
-fn perform(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64>) -> Registers {
+/// Executes a transaction without applying its writes, and returns the buffered writes. A read sees the transaction's
+/// own writes first, and otherwise calls `read`.
+fn execute_buffered(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64>) -> Registers {
     let mut writes = Registers::new();
     for (function, key, value) in txn {
         match (function, &value) {
@@ -150,7 +151,7 @@ fn perform(txn: &mut [MicroOp], mut read: impl FnMut(i64) -> Option<i64>) -> Reg
     writes
 }
 
-/// Runs a database under high contention, checked for an isolation level.
+/// Runs a database under high contention, and checks the history against the isolation level `level`.
 fn run<D: Database>(level: &str, profile: FaultProfile, seed: Seed) -> Run {
     let nodes = Simulation::new(seed).nodes(1, |_: &Context| Server(D::default()));
     let load = Load::of(workload::TxnRwRegister).consistency_model(level);
@@ -161,37 +162,37 @@ fn run<D: Database>(level: &str, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn serial_database_is_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }
 
 /// Shows that no mutant is rejected for the wrong reason.
 #[test]
-fn every_mutant_is_accepted_at_the_strongest_level_it_satisfies() {
+fn mutants_pass_at_their_actual_isolation_levels() {
     let assert_accepted = |run: fn(&str, FaultProfile, Seed) -> Run, level: &str| {
         for seed in 0..2 {
-            run(level, FaultProfile::Calm, Seed(seed)).assert_safe();
+            run(level, FaultProfile::NoFaults, Seed(seed)).assert_safe();
         }
     };
     assert_accepted(run::<RollsBack>, "read-uncommitted");
-    assert_accepted(run::<StepByStep>, "read-uncommitted");
-    assert_accepted(run::<WritesFirst>, "read-uncommitted");
+    assert_accepted(run::<WritesInPlace>, "read-uncommitted");
+    assert_accepted(run::<WritesBeforeReading>, "read-uncommitted");
     assert_accepted(run::<IgnoresOwnWrites>, "monotonic-atomic-view");
-    assert_accepted(run::<ReadsCommitted>, "monotonic-atomic-view");
+    assert_accepted(run::<ReadCommitted>, "monotonic-atomic-view");
     assert_accepted(run::<NoConflictCheck>, "read-atomic");
-    assert_accepted(run::<Snapshots>, "snapshot-isolation");
-    assert_accepted(run::<Stale>, "serializable");
+    assert_accepted(run::<SnapshotIsolation>, "snapshot-isolation");
+    assert_accepted(run::<StaleReplica>, "serializable");
 }
 
-/// Transactions that read each other's writes (G1c) need not show aborted or intermediate reads (G1a, G1b).
+/// Transactions can read each other's writes (G1c) without any aborted reads (G1a) or intermediate reads (G1b).
 #[test]
-fn database_that_writes_before_it_reads_shows_only_g1c() {
-    let run = run::<WritesFirst>("read-committed", FaultProfile::Calm, Seed(0));
+fn writing_before_reading_causes_g1c_but_not_g1a_or_g1b() {
+    let run = run::<WritesBeforeReading>("read-committed", FaultProfile::NoFaults, Seed(0));
     let analysis = run.results().workload_as::<TxnAnalysis>();
     let analysis = analysis.expect("the workload has transactions");
     let types = analysis.anomaly_types();

@@ -1,4 +1,4 @@
-//! ID generators with one flaw each, which the checker must reject.
+//! Mutants for the unique-ids workload. Each is an ID generator with one flaw, and the checker must reject it.
 
 use std::cell::Cell;
 
@@ -20,7 +20,7 @@ enum Scheme {
     NodeIncarnationCount,
     Clock,
     NodeClockCount,
-    FewBits,
+    FewRandomBits,
     SameSeed,
     SharedCounter,
     StaleCount,
@@ -32,39 +32,39 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     &[
         Mutant {
             flaw: "use a counter without the node's id",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "duplicated",
-            run: |profile, seed| run_step(Strategy::Count, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::Count, profile, seed),
         },
         Mutant {
             flaw: "count from zero after a restart",
             profile: FaultProfile::Kills,
             anomaly: "duplicated",
-            run: |profile, seed| run_step(Strategy::NodeCount, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::NodeCount, profile, seed),
         },
         Mutant {
             flaw: "use the clock without the node's id",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "duplicated",
             run: |profile, seed| run(Scheme::Clock, profile, seed),
         },
         Mutant {
             flaw: "use the same id for requests in one millisecond",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "duplicated",
-            run: |profile, seed| run_step(Strategy::Clock, profile, seed),
+            run: |profile, seed| run_lesson_step(Strategy::Clock, profile, seed),
         },
         Mutant {
             flaw: "count within a millisecond and assume that clocks never step back",
-            profile: FaultProfile::Clocks,
+            profile: FaultProfile::ClockSkew,
             anomaly: "duplicated",
             run: |profile, seed| run(Scheme::NodeClockCount, profile, seed),
         },
         Mutant {
             flaw: "use 20 random bits",
-            profile: FaultProfile::Calm,
+            profile: FaultProfile::NoFaults,
             anomaly: "duplicated",
-            run: |profile, seed| run(Scheme::FewBits, profile, seed),
+            run: |profile, seed| run(Scheme::FewRandomBits, profile, seed),
         },
         Mutant {
             flaw: "generate 64 bits from the same seed in each incarnation",
@@ -93,7 +93,7 @@ enum Request {
     Generate,
 }
 
-struct Ids {
+struct IdGenerator {
     scheme: Scheme,
     incarnation: u64,
     count: Cell<u64>,
@@ -101,12 +101,12 @@ struct Ids {
     last_ms: Cell<u128>,
 }
 
-impl Ids {
+impl IdGenerator {
     fn new(scheme: Scheme, cx: &Context) -> Self {
         let incarnation = match scheme {
             Scheme::SameSeed => {
-                let number = cx.nodes().iter().position(|node| **node == *cx.id());
-                number.expect("a node is one of the nodes") as u64
+                let node_index = cx.nodes().iter().position(|node| **node == *cx.id());
+                node_index.expect("the node list includes this node") as u64
             }
             _ => cx.rng().random(),
         };
@@ -118,7 +118,7 @@ impl Ids {
         }
     }
 
-    fn next(&self) -> u64 {
+    fn next_count(&self) -> u64 {
         self.count.replace(self.count.get() + 1)
     }
 
@@ -127,19 +127,19 @@ impl Ids {
         let now_ms = cx.wall_clock().as_millis();
         Ok(match self.scheme {
             Scheme::NodeIncarnationCount => {
-                format!("{node_id} {} {}", self.incarnation, self.next())
+                format!("{node_id} {} {}", self.incarnation, self.next_count())
             }
             Scheme::Clock => now_ms.to_string(),
             Scheme::NodeClockCount => {
                 if self.last_ms.replace(now_ms) != now_ms {
                     self.count.set(0);
                 }
-                format!("{node_id} {now_ms} {}", self.next())
+                format!("{node_id} {now_ms} {}", self.next_count())
             }
-            Scheme::FewBits => cx.rng().random_range(0..1_u32 << 20).to_string(),
+            Scheme::FewRandomBits => cx.rng().random_range(0..1_u32 << 20).to_string(),
             Scheme::SameSeed => {
                 let mut rng = ChaCha8Rng::seed_from_u64(self.incarnation);
-                rng.set_word_pos(u128::from(2 * self.next()));
+                rng.set_word_pos(u128::from(2 * self.next_count()));
                 rng.random::<u64>().to_string()
             }
             Scheme::SharedCounter => {
@@ -152,7 +152,7 @@ impl Ids {
                     let count = cx.lww_kv().read::<u64>(node_id).await?.unwrap_or(0);
                     self.count.update(|current| current.max(count));
                 }
-                let count = self.next();
+                let count = self.next_count();
                 cx.lww_kv().write(node_id, count + 1).await?;
                 format!("{node_id} {count}")
             }
@@ -160,7 +160,7 @@ impl Ids {
     }
 }
 
-impl Node for Ids {
+impl Node for IdGenerator {
     type Request = Request;
     type Reply = Value;
 
@@ -172,15 +172,15 @@ impl Node for Ids {
 fn run(scheme: Scheme, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(3, move |cx: &Context| Ids::new(scheme, cx)),
+        Simulation::new(seed).nodes(3, move |cx: &Context| IdGenerator::new(scheme, cx)),
     )
 }
 
-/// Runs one of the incorrect steps of the unique-ids lesson.
-fn run_step(step: Strategy, profile: FaultProfile, seed: Seed) -> Run {
+/// Runs one of the deliberately incorrect solutions from the unique-ids lesson.
+fn run_lesson_step(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
-        Simulation::new(seed).nodes(3, move |cx: &Context| step.node(cx)),
+        Simulation::new(seed).nodes(3, move |cx: &Context| strategy.node(cx)),
     )
 }
 
@@ -193,11 +193,11 @@ fn run_workload(profile: FaultProfile, nodes: Simulation) -> Run {
 }
 
 #[test]
-fn every_mutant_is_rejected_for_its_flaw() {
-    SUITE.assert_rejected();
+fn every_mutant_shows_its_expected_anomaly() {
+    SUITE.assert_mutants_rejected();
 }
 
 #[test]
-fn correct_ids_are_accepted_where_mutants_are_rejected() {
+fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }

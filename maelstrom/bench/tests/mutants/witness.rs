@@ -1,4 +1,5 @@
-//! Independent, naive checks of a run's history, for the workloads where such a check is easy.
+//! Naive checks of a run's history that are independent of the real checkers. Only workloads that are easy to check
+//! have one.
 
 use std::collections::BTreeSet;
 
@@ -6,8 +7,9 @@ use eddy_bench::edn::Value;
 use eddy_bench::history::{Kind, Operation, Process};
 use eddy_bench::simulation::Run;
 
-/// Returns the reason why a run is acceptable, or an error that describes the anomaly that its clients saw.
-pub fn witness(run: &Run) -> Result<&'static str, String> {
+/// Checks a run without using the workload's checker. Returns the reason why the run is acceptable, or an error that
+/// describes the anomaly that the clients saw.
+pub fn cross_check(run: &Run) -> Result<&'static str, String> {
     match run.workload() {
         "unique-ids" => check_ids(run),
         "broadcast" => check_elements(run, "broadcast"),
@@ -36,7 +38,7 @@ fn final_reads(run: &Run) -> Option<Vec<&Operation>> {
     (nodes.len() == run.settings().nodes.len()).then_some(reads)
 }
 
-const NO_FINAL_READ: &str = "a node has no final read";
+const MISSING_FINAL_READ: &str = "a node has no final read";
 
 fn check_ids(run: &Run) -> Result<&'static str, String> {
     let mut seen = BTreeSet::new();
@@ -46,17 +48,17 @@ fn check_ids(run: &Run) -> Result<&'static str, String> {
     }
 }
 
-fn check_elements(run: &Run, add: &str) -> Result<&'static str, String> {
+fn check_elements(run: &Run, add_function: &str) -> Result<&'static str, String> {
     let Some(reads) = final_reads(run) else {
-        return Ok(NO_FINAL_READ);
+        return Ok(MISSING_FINAL_READ);
     };
     for read in reads {
         let read_values: BTreeSet<&Value> =
             read.value.as_seq().unwrap_or_default().iter().collect();
-        if let Some(lost) =
-            successful_operations(run, add).find(|op| !read_values.contains(&op.value))
+        if let Some(lost_add) =
+            successful_operations(run, add_function).find(|op| !read_values.contains(&op.value))
         {
-            return Err(format!("{} is missing in a final read", lost.value));
+            return Err(format!("{} is missing in a final read", lost_add.value));
         }
     }
     Ok("every final read had every element")
@@ -64,21 +66,21 @@ fn check_elements(run: &Run, add: &str) -> Result<&'static str, String> {
 
 fn check_sums(run: &Run) -> Result<&'static str, String> {
     let Some(reads) = final_reads(run) else {
-        return Ok(NO_FINAL_READ);
+        return Ok(MISSING_FINAL_READ);
     };
     let adds = run.history().pairs().filter(|(add, _)| add.f == "add");
-    let (mut sum, mut is_certain) = (0, true);
+    let (mut sum, mut all_outcomes_known) = (0, true);
     for (add, completion) in adds {
         match completion.map(|completion| completion.kind) {
             Some(Kind::Ok) => sum += add.value.as_int().unwrap_or_default(),
             Some(Kind::Fail) => {}
-            _ => is_certain = false,
+            _ => all_outcomes_known = false,
         }
     }
-    let wrong = reads.iter().find(|read| read.value.as_int() != Some(sum));
-    match wrong {
+    let wrong_read = reads.iter().find(|read| read.value.as_int() != Some(sum));
+    match wrong_read {
         None => Ok("every final read had the correct sum"),
-        Some(_) if !is_certain => Ok("every final read is a sum that uncertain adds allow"),
+        Some(_) if !all_outcomes_known => Ok("every final read is a sum that uncertain adds allow"),
         Some(read) => Err(format!("{} was read instead of {sum}", read.value)),
     }
 }

@@ -1,4 +1,4 @@
-//! The networks and faults under which mutants run, each of which exposes some flaws.
+//! Fault profiles: the network conditions and faults under which the mutants run. Each profile exposes different flaws.
 
 use std::fmt;
 
@@ -6,26 +6,28 @@ use eddy_bench::nemesis::{ClockSkew, Delays, Fault, Kill, Loss, Partition, Sched
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Simulation, ms, secs};
 
-/// A network and its faults.
+/// A combination of network latency and injected faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FaultProfile {
-    Calm,
-    /// Messages take a random time, 20 ms on average.
+    NoFaults,
+    /// Latency is exponentially distributed with a mean of 20 ms.
     LowLatency,
+    /// Latency is exponentially distributed with a mean of 300 ms.
     HighLatency,
     Loss,
-    /// Messages overtake each other.
+    /// Messages arrive out of order.
     Reordering,
     LossAndReordering,
     Partitions,
-    OneCutOff,
-    /// One node at a time is killed. There is no latency, so every message that it already sent arrives.
+    /// One node at a time is partitioned from all the others.
+    IsolatedNode,
+    /// One node at a time is killed. There is no latency, so every message that the node has already sent is delivered.
     Kills,
     /// The first node is killed once and restarts after 1 ms. More kills would hide anomalies: a request that is
     /// interrupted by a kill may take effect at any later time, and a few such requests can explain any value.
     OneKill,
-    /// Wall clocks step back and forth.
-    Clocks,
+    /// Wall clocks jump backward and forward.
+    ClockSkew,
 }
 
 impl FaultProfile {
@@ -39,13 +41,13 @@ impl FaultProfile {
 
     fn latency(self) -> Latency {
         match self {
-            FaultProfile::Calm
+            FaultProfile::NoFaults
             | FaultProfile::Kills
             | FaultProfile::Loss
             | FaultProfile::Partitions
-            | FaultProfile::Clocks => Latency::constant(ms(0)),
+            | FaultProfile::ClockSkew => Latency::constant(ms(0)),
             FaultProfile::LowLatency
-            | FaultProfile::OneCutOff
+            | FaultProfile::IsolatedNode
             | FaultProfile::OneKill
             | FaultProfile::LossAndReordering => Latency::exponential(ms(20)),
             FaultProfile::Reordering => Latency::exponential(ms(50)),
@@ -55,17 +57,19 @@ impl FaultProfile {
 
     fn faults(self) -> Vec<Schedule> {
         match self {
-            FaultProfile::Calm | FaultProfile::LowLatency | FaultProfile::HighLatency => Vec::new(),
+            FaultProfile::NoFaults | FaultProfile::LowLatency | FaultProfile::HighLatency => {
+                Vec::new()
+            }
             FaultProfile::Loss => vec![Loss::of(0.3).always()],
             FaultProfile::Reordering => vec![Delays::of(0.2, secs(2)).always()],
             FaultProfile::LossAndReordering => {
                 vec![Loss::of(0.2).always(), Delays::of(0.2, ms(900)).always()]
             }
             FaultProfile::Partitions => vec![Partition::any().every(secs(2))],
-            FaultProfile::OneCutOff => vec![Partition::one().every(secs(2))],
+            FaultProfile::IsolatedNode => vec![Partition::one().every(secs(2))],
             FaultProfile::Kills => vec![Kill::one().every(secs(2))],
             FaultProfile::OneKill => vec![Kill::of(Target::Node(0)).between(ms(5_400), ms(5_401))],
-            FaultProfile::Clocks => vec![ClockSkew::up_to_ms(1000).every(ms(300))],
+            FaultProfile::ClockSkew => vec![ClockSkew::up_to_ms(1000).every(ms(300))],
         }
     }
 }
@@ -78,9 +82,10 @@ impl fmt::Display for FaultProfile {
         if !latency.mean().is_zero() {
             parts.push(format!("latency {latency}"));
         }
-        match parts.is_empty() {
-            true => f.write_str("–"),
-            false => f.write_str(&parts.join(", ")),
+        if parts.is_empty() {
+            f.write_str("–")
+        } else {
+            f.write_str(&parts.join(", "))
         }
     }
 }

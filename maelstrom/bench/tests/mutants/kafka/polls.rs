@@ -1,21 +1,21 @@
-//! Logs that store messages correctly, but have a flaw in their polls.
+//! Mutants that store messages correctly, but return incorrect poll results.
 
 use glomers::prelude::*;
 
-use super::{Correct, Logs};
+use super::{Correct, LogStore};
 
-/// A change to the result of a poll, applied to one in `ONE_IN` polls on average.
+/// A corruption of a poll result. Each nonempty poll is corrupted with probability `1 / ONE_IN`.
 pub trait Distortion: Default + 'static {
     const ONE_IN: u32;
 
     fn distort(messages: &mut Vec<(usize, Value)>);
 }
 
-/// Correct logs whose polls are distorted.
+/// A correct store, except that `D` corrupts some poll results.
 #[derive(Default)]
-pub struct Distorted<D>(D);
+pub struct DistortedPolls<D>(D);
 
-impl<D: Distortion> Logs for Distorted<D> {
+impl<D: Distortion> LogStore for DistortedPolls<D> {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         let mut messages = Correct.poll(key, from, cx).await?;
         if !messages.is_empty() && cx.rng().random_ratio(1, D::ONE_IN) {
@@ -27,9 +27,9 @@ impl<D: Distortion> Logs for Distorted<D> {
 
 /// Leaves out the first message.
 #[derive(Default)]
-pub struct Skips;
+pub struct SkipsFirstMessage;
 
-impl Distortion for Skips {
+impl Distortion for SkipsFirstMessage {
     const ONE_IN: u32 = 50;
 
     fn distort(messages: &mut Vec<(usize, Value)>) {
@@ -39,9 +39,9 @@ impl Distortion for Skips {
 
 /// Leaves out a message in the middle.
 #[derive(Default)]
-pub struct LeavesGaps;
+pub struct SkipsMiddleMessage;
 
-impl Distortion for LeavesGaps {
+impl Distortion for SkipsMiddleMessage {
     const ONE_IN: u32 = 50;
 
     fn distort(messages: &mut Vec<(usize, Value)>) {
@@ -53,9 +53,9 @@ impl Distortion for LeavesGaps {
 
 /// Returns messages in the wrong order.
 #[derive(Default)]
-pub struct Reverses;
+pub struct ReversesMessages;
 
-impl Distortion for Reverses {
+impl Distortion for ReversesMessages {
     const ONE_IN: u32 = 50;
 
     fn distort(messages: &mut Vec<(usize, Value)>) {
@@ -65,9 +65,9 @@ impl Distortion for Reverses {
 
 /// Never returns the newest message.
 #[derive(Default)]
-pub struct HidesTheNewest;
+pub struct HidesNewestMessage;
 
-impl Distortion for HidesTheNewest {
+impl Distortion for HidesNewestMessage {
     const ONE_IN: u32 = 1;
 
     fn distort(messages: &mut Vec<(usize, Value)>) {
@@ -79,7 +79,7 @@ impl Distortion for HidesTheNewest {
 #[derive(Default)]
 pub struct EmptyPollsOnOneNode;
 
-impl Logs for EmptyPollsOnOneNode {
+impl LogStore for EmptyPollsOnOneNode {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         match cx.id() {
             "n1" => Ok(Vec::new()),
@@ -92,18 +92,18 @@ impl Logs for EmptyPollsOnOneNode {
 #[derive(Default)]
 pub struct RereadsMessages;
 
-impl Logs for RereadsMessages {
+impl LogStore for RereadsMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        let back = usize::from(cx.rng().random_ratio(1, 50));
-        Correct.poll(key, from.saturating_sub(back), cx).await
+        let rewind = usize::from(cx.rng().random_ratio(1, 50));
+        Correct.poll(key, from.saturating_sub(rewind), cx).await
     }
 }
 
-/// Returns the next message before it is sent, by guessing it correctly.
+/// Predicts the next message, and returns it before any client has sent it.
 #[derive(Default)]
 pub struct ReturnsUnsentMessages;
 
-impl Logs for ReturnsUnsentMessages {
+impl LogStore for ReturnsUnsentMessages {
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
         let mut messages = Correct.poll(key, from, cx).await?;
         let guess = messages

@@ -1,4 +1,4 @@
-//! Logs with a flaw in how they store messages.
+//! Mutants that store messages incorrectly.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -9,13 +9,13 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::{Correct, Log, Logs};
+use super::{Correct, Log, LogStore};
 
-/// Acknowledges one message in a hundred without storing it, which leaves a hole.
+/// Acknowledges one message in a hundred without storing it, which leaves a gap in the log.
 #[derive(Default)]
 pub struct LosesOneInAHundred;
 
-impl Logs for LosesOneInAHundred {
+impl LogStore for LosesOneInAHundred {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         let is_lost = cx.rng().random_ratio(1, 100);
         let msg = if is_lost { Value::Null } else { msg };
@@ -33,7 +33,7 @@ impl Logs for LosesOneInAHundred {
 #[derive(Default)]
 pub struct RetriesSends;
 
-impl Logs for RetriesSends {
+impl LogStore for RetriesSends {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         let append = |log: Option<Log>| {
             let mut log = log.unwrap_or_default();
@@ -50,18 +50,19 @@ impl Logs for RetriesSends {
 #[derive(Default)]
 pub struct ReportsFalseFailures;
 
-impl Logs for ReportsFalseFailures {
+impl LogStore for ReportsFalseFailures {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
         let result = tokio::time::timeout(ms(400), Correct.send(key, msg, cx)).await;
         result.unwrap_or_else(|_| Err(Error::temporarily_unavailable("lin-kv is slow")))
     }
 }
 
-/// Keeps logs in the memory of the first node. The other nodes forward every request to it.
+/// Keeps the logs in memory on the primary, which is the first node. The other nodes forward every request to the
+/// primary.
 #[derive(Clone, Default)]
-pub struct KeptInMemory(Rc<RefCell<BTreeMap<String, Log>>>);
+pub struct InMemoryStore(Rc<RefCell<BTreeMap<String, Log>>>);
 
-impl KeptInMemory {
+impl InMemoryStore {
     fn append(&self, key: &str, msg: Value) -> usize {
         let mut logs = self.0.borrow_mut();
         let log = logs.entry(key.to_owned()).or_default();
@@ -76,54 +77,57 @@ impl KeptInMemory {
     }
 }
 
-fn is_first(cx: &Context) -> bool {
+fn is_primary(cx: &Context) -> bool {
     *cx.nodes()[0] == *cx.id()
 }
 
-/// Forwards a send to the first node.
+/// Forwards a `send` request to the primary.
 async fn forward_send(key: &str, msg: &Value, cx: &Context) -> Result<usize> {
     #[derive(Deserialize)]
     struct SendOk {
         offset: usize,
     }
     let send = json!({ "type": "send", "key": key, "msg": msg });
-    let sent: SendOk = cx.call(&cx.nodes()[0], &send).await?;
-    Ok(sent.offset)
+    let reply: SendOk = cx.call(&cx.nodes()[0], &send).await?;
+    Ok(reply.offset)
 }
 
-/// Asks the first node for the messages of a key.
+/// Forwards a `poll` request for one key to the primary.
 async fn forward_poll(key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
     #[derive(Deserialize)]
     struct PollOk {
         msgs: BTreeMap<String, Vec<(usize, Value)>>,
     }
     let poll = json!({ "type": "poll", "offsets": { key: from } });
-    let mut polled: PollOk = cx.call(&cx.nodes()[0], &poll).await?;
-    Ok(polled.msgs.remove(key).unwrap_or_default())
+    let mut reply: PollOk = cx.call(&cx.nodes()[0], &poll).await?;
+    Ok(reply.msgs.remove(key).unwrap_or_default())
 }
 
-impl Logs for KeptInMemory {
+impl LogStore for InMemoryStore {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
-        match is_first(cx) {
-            true => Ok(self.append(key, msg)),
-            false => forward_send(key, &msg, cx).await,
+        if is_primary(cx) {
+            Ok(self.append(key, msg))
+        } else {
+            forward_send(key, &msg, cx).await
         }
     }
 
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        match is_first(cx) {
-            true => Ok(self.read_from(key, from)),
-            false => forward_poll(key, from, cx).await,
+        if is_primary(cx) {
+            Ok(self.read_from(key, from))
+        } else {
+            forward_poll(key, from, cx).await
         }
     }
 }
 
-/// Keeps logs in the memory of the first node, with a copy in lin-kv that lags behind.
+/// Acknowledges a message as soon as it is in the primary's memory, and persists it to lin-kv only later.
 #[derive(Default)]
-pub struct AcknowledgesFirst(KeptInMemory);
+pub struct AcknowledgesEarly(InMemoryStore);
 
-impl AcknowledgesFirst {
-    async fn recover(&self, key: &str, cx: &Context) -> Result<()> {
+impl AcknowledgesEarly {
+    /// Loads a log from lin-kv unless it is already in memory.
+    async fn load_if_missing(&self, key: &str, cx: &Context) -> Result<()> {
         if !self.0.0.borrow().contains_key(key) {
             let log: Log = cx.lin_kv().read(key).await?.unwrap_or_default();
             let mut logs = self.0.0.borrow_mut();
@@ -132,30 +136,30 @@ impl AcknowledgesFirst {
         Ok(())
     }
 
-    /// Stores a log in lin-kv after a delay.
-    fn store(&self, key: &str, cx: &Context) {
+    /// Persists a log to lin-kv after a delay.
+    fn persist_later(&self, key: &str, cx: &Context) {
         let (logs, key, context) = (Rc::clone(&self.0.0), key.to_owned(), cx.clone());
         cx.spawn(async move {
             sleep(ms(300)).await;
             let log = logs.borrow()[&key].clone();
-            let stored = context.lin_kv().write(&key, &log).await;
-            stored.expect("lin-kv returns no errors");
+            let result = context.lin_kv().write(&key, &log).await;
+            result.expect("lin-kv returns no errors");
         });
     }
 }
 
-impl Logs for AcknowledgesFirst {
+impl LogStore for AcknowledgesEarly {
     async fn send(&self, key: &str, msg: Value, cx: &Context) -> Result<usize> {
-        if is_first(cx) {
-            self.recover(key, cx).await?;
-            self.store(key, cx);
+        if is_primary(cx) {
+            self.load_if_missing(key, cx).await?;
+            self.persist_later(key, cx);
         }
         self.0.send(key, msg, cx).await
     }
 
     async fn poll(&self, key: &str, from: usize, cx: &Context) -> Result<Vec<(usize, Value)>> {
-        if is_first(cx) {
-            self.recover(key, cx).await?;
+        if is_primary(cx) {
+            self.load_if_missing(key, cx).await?;
         }
         self.0.poll(key, from, cx).await
     }

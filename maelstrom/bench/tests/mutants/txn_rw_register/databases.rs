@@ -1,4 +1,4 @@
-//! Single-node databases: one correct, and the others with one flaw each.
+//! Single-node databases. `Serial` is correct, and each of the others has one flaw.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 
 use super::Function::{R, W};
-use super::{Database, MicroOp, Registers, last_writes, pause, perform};
+use super::{Database, MicroOp, Registers, execute_buffered, last_writes, random_pause};
 
 /// Executes transactions serially, which is correct.
 #[derive(Default)]
@@ -14,10 +14,10 @@ pub struct Serial(RefCell<Registers>);
 
 impl Database for Serial {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
-        pause(cx).await;
-        let writes = perform(txn, |key| self.0.borrow().get(&key).copied());
+        random_pause(cx).await;
+        let writes = execute_buffered(txn, |key| self.0.borrow().get(&key).copied());
         self.0.borrow_mut().extend(writes);
-        pause(cx).await;
+        random_pause(cx).await;
         Ok(())
     }
 }
@@ -28,17 +28,17 @@ pub struct RollsBack(RefCell<Registers>);
 
 impl Database for RollsBack {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
-        let before = self.0.borrow().clone();
-        let writes = perform(txn, |key| self.0.borrow().get(&key).copied());
+        let original_registers = self.0.borrow().clone();
+        let writes = execute_buffered(txn, |key| self.0.borrow().get(&key).copied());
         self.0.borrow_mut().extend(writes.clone());
-        pause(cx).await;
+        random_pause(cx).await;
         if cx.rng().random_bool(0.8) {
             return Ok(());
         }
         let mut registers = self.0.borrow_mut();
         for (key, value) in writes {
             if registers.get(&key) == Some(&value) {
-                match before.get(&key) {
+                match original_registers.get(&key) {
                     Some(value) => registers.insert(key, *value),
                     None => registers.remove(&key),
                 };
@@ -50,9 +50,9 @@ impl Database for RollsBack {
 
 /// Writes in place, one micro-operation at a time.
 #[derive(Default)]
-pub struct StepByStep(RefCell<Registers>);
+pub struct WritesInPlace(RefCell<Registers>);
 
-impl Database for StepByStep {
+impl Database for WritesInPlace {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
         for (function, key, value) in txn {
             match (function, &value) {
@@ -61,21 +61,21 @@ impl Database for StepByStep {
                 }
                 _ => *value = self.0.borrow().get(key).copied(),
             }
-            pause(cx).await;
+            random_pause(cx).await;
         }
         Ok(())
     }
 }
 
-/// Writes all at once, and only then reads.
+/// Applies all of a transaction's writes at once, and performs the reads afterward.
 #[derive(Default)]
-pub struct WritesFirst(RefCell<Registers>);
+pub struct WritesBeforeReading(RefCell<Registers>);
 
-impl Database for WritesFirst {
+impl Database for WritesBeforeReading {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
         self.0.borrow_mut().extend(last_writes(txn));
         for (_, key, value) in txn.iter_mut().filter(|(function, ..)| *function == R) {
-            pause(cx).await;
+            random_pause(cx).await;
             *value = self.0.borrow().get(key).copied();
         }
         Ok(())
@@ -84,36 +84,36 @@ impl Database for WritesFirst {
 
 /// Lets transactions read values that other transactions have not written yet.
 ///
-/// This flaw shows up as a cyclic version order. Reads reveal nothing else about the order of writes, so it is the only
-/// anomaly for which this workload rejects a database at read uncommitted.
+/// This flaw shows up as a cyclic version order. In this workload, reads reveal nothing else about the order of writes,
+/// so a cyclic version order is the only anomaly that the checker can detect at the read uncommitted level.
 #[derive(Default)]
 pub struct ReadsPendingWrites {
-    next: Cell<u64>,
+    next_txn_id: Cell<u64>,
     pending_writes: RefCell<BTreeMap<u64, Registers>>,
     registers: RefCell<Registers>,
 }
 
 impl Database for ReadsPendingWrites {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
-        let txn_id = self.next.replace(self.next.get() + 1);
+        let txn_id = self.next_txn_id.replace(self.next_txn_id.get() + 1);
         self.pending_writes
             .borrow_mut()
             .insert(txn_id, last_writes(txn));
-        pause(cx).await;
-        let writes = perform(txn, |key| {
+        random_pause(cx).await;
+        let writes = execute_buffered(txn, |key| {
             let pending_writes = self.pending_writes.borrow();
-            let mut others = pending_writes.iter().filter(|(other, _)| **other != txn_id);
-            let other_write = others.find_map(|(_, writes)| writes.get(&key).copied());
+            let mut other_txns = pending_writes.iter().filter(|(other, _)| **other != txn_id);
+            let other_write = other_txns.find_map(|(_, writes)| writes.get(&key).copied());
             other_write.or_else(|| self.registers.borrow().get(&key).copied())
         });
-        pause(cx).await;
+        random_pause(cx).await;
         self.pending_writes.borrow_mut().remove(&txn_id);
         self.registers.borrow_mut().extend(writes);
         Ok(())
     }
 }
 
-/// Does not see its own writes.
+/// Hides a transaction's writes from its own reads.
 #[derive(Default)]
 pub struct IgnoresOwnWrites(RefCell<Registers>);
 
@@ -128,38 +128,44 @@ impl Database for IgnoresOwnWrites {
     }
 }
 
-/// Reads the committed value of each register when it is first accessed, and applies all writes at the end.
+/// Reads the committed value of each register on first access, and applies all writes at the end.
 #[derive(Default)]
-pub struct ReadsCommitted(RefCell<Registers>);
+pub struct ReadCommitted(RefCell<Registers>);
 
-impl Database for ReadsCommitted {
+impl Database for ReadCommitted {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
-        let mut seen = Registers::new();
+        let mut cached_reads = Registers::new();
         let mut writes = Registers::new();
-        for step in txn {
-            pause(cx).await;
-            let key = step.1;
+        for micro_op in txn {
+            random_pause(cx).await;
+            let key = micro_op.1;
             let committed = self.0.borrow().get(&key).copied();
-            let visible_value = writes.get(&key).or(seen.get(&key)).copied().or(committed);
+            let visible_value = writes
+                .get(&key)
+                .or(cached_reads.get(&key))
+                .copied()
+                .or(committed);
             if let Some(value) = visible_value {
-                seen.insert(key, value);
+                cached_reads.insert(key, value);
             }
-            writes.extend(perform(std::slice::from_mut(step), |_| visible_value));
+            writes.extend(execute_buffered(std::slice::from_mut(micro_op), |_| {
+                visible_value
+            }));
         }
         self.0.borrow_mut().extend(writes);
         Ok(())
     }
 }
 
-/// Reads from a snapshot, and does not check whether others have written since.
+/// Reads from a snapshot, and commits without checking for conflicting writes.
 #[derive(Default)]
 pub struct NoConflictCheck(RefCell<Registers>);
 
 impl Database for NoConflictCheck {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
         let snapshot = self.0.borrow().clone();
-        pause(cx).await;
-        let writes = perform(txn, |key| snapshot.get(&key).copied());
+        random_pause(cx).await;
+        let writes = execute_buffered(txn, |key| snapshot.get(&key).copied());
         self.0.borrow_mut().extend(writes);
         Ok(())
     }
@@ -167,27 +173,27 @@ impl Database for NoConflictCheck {
 
 /// Implements snapshot isolation: of two transactions that write the same register, the first to commit wins.
 #[derive(Default)]
-pub struct Snapshots {
+pub struct SnapshotIsolation {
     registers: RefCell<Registers>,
-    /// How often each register was written.
+    /// The number of writes to each register so far.
     versions: RefCell<BTreeMap<i64, u64>>,
 }
 
-impl Database for Snapshots {
+impl Database for SnapshotIsolation {
     async fn execute(&self, txn: &mut [MicroOp], cx: &Context) -> Result<()> {
         let snapshot = self.registers.borrow().clone();
-        let versions = self.versions.borrow().clone();
-        pause(cx).await;
-        let writes = perform(txn, |key| snapshot.get(&key).copied());
-        let mut current = self.versions.borrow_mut();
+        let snapshot_versions = self.versions.borrow().clone();
+        random_pause(cx).await;
+        let writes = execute_buffered(txn, |key| snapshot.get(&key).copied());
+        let mut current_versions = self.versions.borrow_mut();
         if writes
             .keys()
-            .any(|key| versions.get(key) != current.get(key))
+            .any(|key| snapshot_versions.get(key) != current_versions.get(key))
         {
             return Err(Error::txn_conflict("another transaction committed first"));
         }
         for (key, value) in writes {
-            *current.entry(key).or_default() += 1;
+            *current_versions.entry(key).or_default() += 1;
             self.registers.borrow_mut().insert(key, value);
         }
         Ok(())
@@ -196,25 +202,25 @@ impl Database for Snapshots {
 
 /// Serves read-only transactions from a copy that is refreshed every 20 transactions.
 #[derive(Default)]
-pub struct Stale {
+pub struct StaleReplica {
     registers: RefCell<Registers>,
-    copy: RefCell<Registers>,
-    executed: Cell<u64>,
+    replica: RefCell<Registers>,
+    txn_count: Cell<u64>,
 }
 
-impl Database for Stale {
+impl Database for StaleReplica {
     async fn execute(&self, txn: &mut [MicroOp], _: &Context) -> Result<()> {
-        self.executed.set(self.executed.get() + 1);
-        if self.executed.get().is_multiple_of(20) {
-            self.copy.replace(self.registers.borrow().clone());
+        self.txn_count.set(self.txn_count.get() + 1);
+        if self.txn_count.get().is_multiple_of(20) {
+            self.replica.replace(self.registers.borrow().clone());
         }
-        let reads_only = last_writes(txn).is_empty();
-        let source = if reads_only {
-            &self.copy
+        let is_read_only = last_writes(txn).is_empty();
+        let source = if is_read_only {
+            &self.replica
         } else {
             &self.registers
         };
-        let writes = perform(txn, |key| source.borrow().get(&key).copied());
+        let writes = execute_buffered(txn, |key| source.borrow().get(&key).copied());
         self.registers.borrow_mut().extend(writes);
         Ok(())
     }
