@@ -1,6 +1,6 @@
-//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//! Public items that are kept for backward compatibility. Neither the lesson nor the binary uses them.
 
-/// The one-file solution as a step.
+/// Adapts the one-file solution (`simple.rs`) to `StepNode`, the node type of the lesson's steps.
 pub mod small_raft {
     use glomers::{Context, Node, Result};
 

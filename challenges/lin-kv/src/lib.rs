@@ -1,8 +1,8 @@
 //! A linearizable key-value store: clients cannot distinguish its replicas from a single register per key.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `copies`, `primary` and `successor`.
-//! - [`hardened`] has [`LinKv`], the default solution, which builds on [`raft`].
+//! - Module [`steps`] contains the lesson's earlier steps, in submodules `copies`, `primary` and `successor`.
+//! - Module [`hardened`] contains [`LinKv`], the default solution, which builds on the [`raft`] crate.
 
 pub mod hardened;
 pub mod steps;

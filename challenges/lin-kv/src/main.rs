@@ -1,4 +1,4 @@
-//! The `lin-kv` binary: the solution and the strategies that lead to it.
+//! The `lin-kv` binary: runs the final solution or one of the lesson's earlier steps.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -34,7 +34,7 @@ impl<C> Envelope<C> {
         }
     }
 
-    /// Returns the packet and its note.
+    /// Splits the envelope into its packet and its note.
     pub fn open(self) -> (Packet<C>, Option<Note>) {
         let (term, rpc) = (self.term, self.rpc);
         (Packet { term, rpc }, self.admission)

@@ -92,8 +92,8 @@ fn canonical(text: &str, depth: usize) -> serde_json::Result<String> {
     }
 }
 
-/// Returns the canonical text of a number. Integers and numbers beyond the range of a float are unchanged.
-/// Any other number gets its shortest representation.
+/// Returns the canonical text of a number. Integers and numbers beyond the range of a float are unchanged. Any other
+/// number is converted to its shortest representation.
 fn canonical_number(text: &str) -> String {
     match text {
         "-0" => "0".to_owned(),

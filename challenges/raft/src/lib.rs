@@ -1,30 +1,30 @@
-//! Raft consensus: a replicated log, and state machines that apply it.
+//! Raft consensus: a replicated log, and the state machines that apply its entries.
 //!
-//! The crate implements Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended
-//! version, 2014), and is meant to be read alongside that paper. It uses the paper's names, and comments cite
-//! the rule or figure that the code implements. "Dissertation" refers to Ongaro's 2014 dissertation. The
-//! README lists all rules and the differences from the paper.
+//! The crate implements Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version,
+//! 2014), and is meant to be read alongside that paper. It uses the paper's names, and each comment cites the rule or
+//! figure that the code implements. "Dissertation" refers to Ongaro's 2014 dissertation. The README lists all rules and
+//! the differences from the paper.
 //!
 //! # Reading order
 //!
-//! 1. `message`, `log`, `persistent`: the messages between servers, and their persistent state.
-//! 2. `server`: the algorithm, [`Raft`], with no disk, network or clock. Start with its `mod.rs`, then
-//!    `step`, `election` and `replication`, and finally `snapshot`, `reads`, `heartbeat` and `membership`.
-//!    An [`Output`] lists the actions for the driver, which must persist the records first.
-//! 3. `wal`, `disk`: [`Wal`] makes records durable on a [`Disk`]: a [`FileDisk`], or one of the
-//!    simulated [`Disks`], which lose unsynced bytes in a crash.
-//! 4. `admission`, `envelope`: [`Admission`] keeps a server with an empty disk out of the protocol until
-//!    it can no longer break a promise that it made before losing its disk.
-//! 5. `session`, `replica`: [`Replica`] runs these components on the node runtime and serves clients. It
-//!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves
-//!    linearizable reads ([`Replica::read`]).
+//! 1. Modules `message`, `log` and `persistent` define the messages between servers and each server's persistent state.
+//! 2. Module `server` implements the algorithm, [`Raft`], with no disk, network or clock. Start with its `mod.rs`, then
+//!    read `step`, `election` and `replication`, and finally `snapshot`, `reads`, `heartbeat` and `membership`. An
+//!    [`Output`] lists the actions for the *driver*, the code that performs a server's I/O. The driver must persist the
+//!    output's records first.
+//! 3. In modules `wal` and `disk`, [`Wal`] makes records durable on a [`Disk`]. That is either a [`FileDisk`] or one of
+//!    the simulated [`Disks`], which lose unsynced bytes in a crash.
+//! 4. In modules `admission` and `envelope`, [`Admission`] keeps a server with an empty disk out of the protocol until
+//!    the server cannot contradict any vote or acknowledgement that it has forgotten.
+//! 5. In modules `session` and `replica`, [`Replica`] runs these components on the node runtime and serves clients. It
+//!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves linearizable reads
+//!    ([`Replica::read`]).
 //!
 //! [`ExactJson`] preserves clients' JSON values exactly as they pass through the log.
 //!
 //! # A replicated counter
 //!
-//! A node passes client requests and messages from other replicas to its replica, which runs in the node's
-//! background task.
+//! A node runs its replica in a background task, and passes all client requests and peer messages to that replica.
 //!
 //! ```no_run
 //! use std::time::Duration;

@@ -2,7 +2,7 @@
 
 use crate::message::{Appended, Command, Entry, Index, Term, Voters};
 
-/// A log without the entries up to `last_included_index`, which a snapshot replaces.
+/// The log entries after `last_included_index`. A snapshot replaces all earlier entries.
 #[derive(Clone, Debug)]
 pub struct Log<C> {
     last_included_index: Index,
@@ -68,8 +68,8 @@ impl<C: Clone> Log<C> {
         latest_first.find(|(entry_index, _)| *entry_index <= index)
     }
 
-    /// Returns as many entries from `index` on as fit in `bytes_max` bytes. The first entry is included
-    /// whatever its size.
+    /// Returns as many entries from `index` on as fit in `bytes_max` bytes. The first entry is always included, even if
+    /// it is too large.
     pub fn from(&self, index: Index, bytes_max: usize) -> Vec<Entry<C>>
     where
         C: Command,
@@ -107,8 +107,8 @@ impl<C: Clone> Log<C> {
         self.entries.push(entry);
     }
 
-    /// Removes the entries that a snapshot includes. Later entries stay only if the log and the
-    /// snapshot agree on the last included entry (Figure 13, rules 6 and 7).
+    /// Removes the entries that are covered by a snapshot. Later entries stay only if the log and the snapshot agree on
+    /// the last included entry (Figure 13, rules 6 and 7).
     pub fn compact(&mut self, last_included_index: Index, last_included_term: Term) {
         if last_included_index <= self.last_included_index {
             return;
@@ -173,7 +173,7 @@ mod tests {
         }
     }
 
-    /// Returns a log with entries of these terms, from index 1 on.
+    /// Returns a log with one entry per element of `terms`, starting at index 1.
     fn log(terms: &[Term]) -> Log<char> {
         let mut log = Log::default();
         for (index, &term) in (1..).zip(terms) {

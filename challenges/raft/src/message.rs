@@ -1,5 +1,5 @@
-//! Messages between servers: the remote procedure calls of the paper's Figures 2 and 13 as one-way
-//! messages that may be lost, duplicated and reordered.
+//! Messages between servers. The RPCs in Figures 2 and 13 of the Raft paper are implemented as one-way messages, which
+//! may be lost, duplicated and reordered.
 //!
 //! Every message carries its sender's term. Raft's central rule ("if a message contains a higher term, become
 //! a follower of that term") is therefore applied in one place, before the message is dispatched.
@@ -9,13 +9,13 @@ use std::rc::Rc;
 use glomers::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// Number of a term: a period with at most one leader. A server's term never decreases.
+/// A term number. A term is a period with at most one leader. A server's term never decreases.
 pub type Term = u64;
 
 /// Position in the log. The first entry has index 1; 0 is the position before it.
 pub type Index = u64;
 
-/// The ID of a read that is waiting for its read index. It is unique among the reads of the requesting server.
+/// The ID of a read that is waiting for its read index. The ID is unique among the reads of the requesting server.
 pub type ReadId = u64;
 
 /// A cluster configuration: the voting servers, in any order. A majority of them elects leaders and commits entries.
@@ -30,7 +30,7 @@ pub struct Packet<C> {
     pub rpc: Rpc<C>,
 }
 
-/// A log entry: a command, a configuration or neither, and the term in which the leader received it.
+/// A log entry: a command, a configuration or neither, and the term in which the leader appended the entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry<C> {
     /// Position in the log.
@@ -59,7 +59,7 @@ pub enum Rpc<C> {
     PreVoteReply {
         /// True means that the candidate may hold its election.
         granted: bool,
-        /// The sender's configuration, if the candidate is not a voter in it.
+        /// The sender's configuration. Present only if that configuration does not include the candidate.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         voters: Option<Voters>,
     },
@@ -85,8 +85,8 @@ pub enum Rpc<C> {
         entries: Vec<Entry<C>>,
         /// The leader's `commit_index`.
         leader_commit: Index,
-        /// A number that the reply echoes. The reply proves that the follower still recognized this leader after
-        /// the round began (§8, reads).
+        /// The leader's round number, which the reply echoes. The reply proves that the follower still recognized this
+        /// leader after the round began (§8, reads).
         round: u64,
     },
     /// The reply to [`AppendEntries`](Self::AppendEntries).
@@ -106,7 +106,7 @@ pub enum Rpc<C> {
         /// The configuration at that entry, or `None` if it is still the initial configuration.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         voters: Option<Voters>,
-        /// Where this chunk is positioned in the snapshot, in bytes.
+        /// The byte offset of this chunk in the snapshot.
         offset: usize,
         /// The chunk, starting at `offset`.
         data: Rc<str>,
@@ -122,7 +122,7 @@ pub enum Rpc<C> {
         /// True if the follower's state includes the snapshot, so that no more chunks are needed.
         installed: bool,
     },
-    /// Forwards commands of a follower's clients to the leader.
+    /// Forwards client commands from a follower to the leader.
     Propose {
         /// The commands.
         commands: Vec<C>,
@@ -175,8 +175,9 @@ pub struct Snapshot {
     pub data: Rc<str>,
 }
 
-/// A command that a log can carry.
+/// A command that can be stored in a log entry.
 pub trait Command: Clone {
-    /// Returns the approximate size of the command on the wire, in bytes. It is used to limit the size of messages.
+    /// Returns the approximate size of the command on the wire, in bytes. The result is used to limit the size of
+    /// messages.
     fn size_bytes(&self) -> usize;
 }

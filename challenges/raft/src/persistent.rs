@@ -20,7 +20,7 @@ pub enum Record<C> {
         /// The candidate that the server voted for in that term, if any.
         voted_for: Option<String>,
     },
-    /// The entry is stored at its index; all later entries are removed.
+    /// Stores the entry at its index, and removes all later entries.
     Entry(Entry<C>),
     /// The snapshot replaces all entries up to its last included index.
     Snapshot(Snapshot),
@@ -82,7 +82,7 @@ impl<C: Clone> Persistent<C> {
         })
     }
 
-    /// Returns the shortest list of records that leads to this state.
+    /// Returns a minimal list of records whose replay reproduces this state.
     pub fn records(&self) -> Vec<Record<C>> {
         let term = Record::Term {
             current_term: self.current_term,

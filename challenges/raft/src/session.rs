@@ -1,14 +1,13 @@
 //! Client sessions: every command is executed at most once (§8; dissertation, §6.3).
 //!
-//! A node forwards its clients' commands to the leader, and forwards them again when the leader
-//! changes or does not respond. A command may therefore enter the log twice. Each command carries a
-//! globally unique stamp, and the replicated state records which stamps were executed, with their
-//! outputs. A node that receives the effect of its command only through a snapshot can therefore
-//! still answer its client.
+//! A node forwards its clients' commands to the leader, and forwards them again when the leader changes or does not
+//! respond. A command may therefore enter the log twice. Each command carries a globally unique ID, its *stamp*. The
+//! replicated state records the stamps and outputs of executed commands. A node can therefore answer its client even if
+//! the node skipped the command's entry by installing a snapshot.
 //!
-//! The size of this record is bounded. Each stamp includes the oldest command that its node is still waiting
-//! for, and older outputs are removed. If a duplicate of such an old command is committed later, it is not
-//! executed, because its client is no longer waiting.
+//! The session state is bounded. Each stamp includes the sequence number of its node's oldest pending command, and the
+//! outputs of older commands are removed. If a duplicate of such an old command is committed later, it is not executed,
+//! because its client is no longer waiting.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -23,13 +22,13 @@ use crate::message::Command;
 /// A command with its unique stamp: node, boot and sequence number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stamped<C> {
-    /// The node whose client sent the command. A [`Replica`](crate::Replica) adds the ID of its disk.
+    /// The node whose client sent the command. A [`Replica`](crate::Replica) appends its disk ID to the node name.
     pub node: Rc<str>,
     /// The boot count of that node when it accepted the command.
     pub boot: u64,
-    /// The number of commands the node had accepted since it started, this one included.
+    /// The command's sequence number, which restarts at 1 on each boot of the node.
     pub sequence: u64,
-    /// The smallest sequence number whose output the node still waits for.
+    /// The sequence number of the node's oldest pending command.
     pub oldest: u64,
     /// The command for the state machine.
     pub command: C,
@@ -76,7 +75,7 @@ impl io::Write for ByteCounter {
     }
 }
 
-/// The commands that were executed, with their outputs; a part of the replicated state.
+/// The executed commands and their outputs, by node. This table is part of the replicated state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sessions<O>(BTreeMap<Rc<str>, Session<O>>);
 
@@ -95,8 +94,8 @@ impl<O> Default for Sessions<O> {
 }
 
 impl<O> Sessions<O> {
-    /// Executes a command and returns its output. Returns `None`, without executing it, if a command
-    /// with this stamp was executed before or its node no longer waits for it.
+    /// Executes a command and returns its output. Skips the command and returns `None` if the command is a duplicate or
+    /// has been abandoned by its node.
     pub fn execute<C>(&mut self, stamped: &Stamped<C>, apply: impl FnOnce(&C) -> O) -> Option<&O> {
         let new = || Session {
             boot: stamped.boot,
@@ -107,7 +106,7 @@ impl<O> Sessions<O> {
         if stamped.boot > session.boot {
             *session = new();
         }
-        // The node has restarted since, or no longer waits for this command.
+        // Skip the command if its node has since restarted or stopped waiting for the output.
         if stamped.boot < session.boot || stamped.sequence < session.oldest {
             return None;
         }
@@ -121,7 +120,7 @@ impl<O> Sessions<O> {
         }
     }
 
-    /// Returns the output of a command, if it was executed and its output is still kept.
+    /// Returns the output of an executed command, unless the output has been removed.
     pub fn outcome(&self, node: &str, boot: u64, sequence: u64) -> Option<&O> {
         let session = self.0.get(node).filter(|session| session.boot == boot)?;
         session.executed.get(&sequence)
@@ -136,8 +135,8 @@ mod tests {
         Stamped::new("n1", boot, sequence, oldest, 10 * sequence)
     }
 
-    /// Executes commands whose output is ten times their sequence number. Returns for each whether
-    /// it was executed.
+    /// Executes commands whose output is ten times their sequence number. Returns one flag per command, which is true
+    /// if the command was executed.
     fn execute(sessions: &mut Sessions<u64>, stamps: &[(u64, u64, u64)]) -> Vec<bool> {
         let execute = |&(boot, sequence, oldest): &(u64, u64, u64)| {
             let output = sessions.execute(&stamped(boot, sequence, oldest), |command| *command);

@@ -1,13 +1,13 @@
 //! The write-ahead log: records in checksummed frames on a disk.
 //!
-//! A frame consists of a length, a checksum, and everything that is written with one sync. A crash can
-//! therefore tear only the last frame. No message that depends on that frame has left the server, so recovery
-//! truncates the frame and logs a message.
+//! A frame consists of a length, a checksum, and everything that is written with one sync. A crash can therefore tear
+//! only the last frame. The server has not sent anything that depends on that frame, so recovery truncates the frame
+//! and logs the truncation.
 //!
-//! A bad frame is corruption, not a torn write, if an intact frame follows it or if it begins within the
-//! disk's [synced length](Disk::synced_length). A log that is shorter than that length has lost frames. In
-//! these cases, votes and entries may be missing, which would endanger the whole cluster. The server
-//! therefore refuses to start and leaves the disk unchanged.
+//! A bad frame is corruption, not a torn write, if it is followed by an intact frame or begins within the disk's
+//! [synced length](Disk::synced_length). A log that is shorter than that length has lost frames. In these cases, votes
+//! and entries may be missing, which would endanger the whole cluster. The server therefore refuses to start and leaves
+//! the disk unchanged.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -29,9 +29,8 @@ const MAGIC: [u8; 4] = *b"RAFT";
 /// little-endian numbers.
 const HEADER_BYTES: usize = 12;
 
-/// Factor by which the log grows before it is rewritten from a snapshot. A smaller factor writes
-/// snapshots more often, a larger one lengthens recovery; with 4, rewriting adds about a third to the
-/// bytes written.
+/// Factor by which the log grows before it is rewritten from a snapshot. A smaller factor causes more snapshots, and a
+/// larger one lengthens recovery. With 4, rewriting adds about a third to the bytes written.
 const GROWTH_MAX: u64 = 4;
 
 /// Factor by which the log may outgrow its compaction threshold while the rewrite is postponed. A lagging follower can
@@ -39,7 +38,7 @@ const GROWTH_MAX: u64 = 4;
 /// snapshot transfer.
 const POSTPONEMENT_MAX: u64 = 16;
 
-/// The admission states of the servers that share a log, by group number.
+/// Admission states by Raft group number. One node's servers in several groups can share a log.
 type AdmissionStates = BTreeMap<u32, AdmissionState>;
 
 /// The contents of a frame: the records of one write.
@@ -47,7 +46,7 @@ type AdmissionStates = BTreeMap<u32, AdmissionState>;
 struct Frame<R> {
     /// Number of times this server has started.
     boot: u64,
-    /// The [settings](Wal::store_settings), in the first frame of a boot or a rewrite.
+    /// The [settings](Wal::store_settings). Present only in the first frame after a boot or a rewrite.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
     /// The [admission states](Wal::store_admission_state) that have changed, or all of them in a rewrite.
@@ -65,7 +64,7 @@ pub struct Wal {
     admission_states: AdmissionStates,
     /// The admission states that the next write has to store.
     unwritten_admission_states: AdmissionStates,
-    /// True once a frame of this boot is on the disk.
+    /// True once a frame has been written since the server started.
     boot_written: bool,
     bytes: u64,
     bytes_after_rewrite: u64,
@@ -79,11 +78,11 @@ pub struct Recovered<C> {
     pub wal: Wal,
     /// The state that the server had made durable.
     pub persistent: Persistent<C>,
-    /// A note for the node's log, if a torn frame was cut off.
+    /// A diagnostic message to log, if a torn frame was truncated.
     pub remark: Option<String>,
 }
 
-/// A log that has been read and found usable, but not yet changed.
+/// A log that has been read and validated, but not yet opened for writing.
 pub struct Scanned {
     disk: Box<dyn Disk>,
     /// The boot number in the last frame.
@@ -107,8 +106,8 @@ impl Scanned {
         self.settings.as_ref()
     }
 
-    /// Cuts off a torn frame at the end. Returns the log, and a note if there was such a frame. A log smaller than
-    /// `bytes_min` bytes is never [due for compaction](Wal::is_long).
+    /// Truncates any torn frame at the end. Returns the log, and a diagnostic message if there was a torn frame. A log
+    /// smaller than `bytes_min` bytes is never [due for compaction](Wal::is_long).
     ///
     /// # Errors
     ///
@@ -142,8 +141,8 @@ impl Scanned {
 }
 
 impl Wal {
-    /// Reads a disk and cuts off a torn frame at its end. A log smaller than `bytes_min` bytes is never [due for
-    /// compaction](Self::is_long).
+    /// Reads a disk and truncates any torn frame at its end. A log smaller than `bytes_min` bytes is never
+    /// [due for compaction](Self::is_long).
     ///
     /// # Errors
     ///
@@ -162,9 +161,9 @@ impl Wal {
         })
     }
 
-    /// Reads a disk like [`recover`](Self::recover) and passes its records to `replay`, in the order
-    /// in which they were written. They may be of any type, such as the records of several servers
-    /// that share a log. Returns the log and a note if a torn frame was cut off.
+    /// Reads a disk like [`recover`](Self::recover) and passes its records to `replay`, in the order in which they were
+    /// written. The records may be of any type, so several servers can share a log. Returns the log, and a diagnostic
+    /// message if a torn frame was truncated.
     ///
     /// # Errors
     ///
@@ -177,9 +176,9 @@ impl Wal {
         Self::scan(disk, replay)?.open(bytes_min)
     }
 
-    /// Does the first half of [`recover_records`](Self::recover_records), which changes nothing on the
-    /// disk. The caller can then check other files that the records refer to, and can refuse to start with the disk
-    /// still unchanged.
+    /// Performs only the read phase of [`recover_records`](Self::recover_records), and leaves the disk unchanged. The
+    /// caller can then check other files that the records refer to, and can refuse to start before anything is
+    /// modified.
     ///
     /// # Errors
     ///
@@ -238,24 +237,24 @@ impl Wal {
         )))
     }
 
-    /// Returns the number of times the server has started, this time included. It is unique among
-    /// all boots in which something was written.
+    /// Returns the number of times the server has started, including the current boot. A boot number is reused only if
+    /// the earlier boot wrote nothing.
     pub fn boot(&self) -> u64 {
         self.boot
     }
 
-    /// Stores the settings that the records depend on, so that a later start can
-    /// [compare](Scanned::settings) them with its own. Call it before the first write.
+    /// Stores the settings that the records depend on, so that a later start can [compare](Scanned::settings) them with
+    /// its own. Call this method before the first write.
     pub fn store_settings(&mut self, settings: Value) {
         self.settings = Some(settings);
     }
 
-    /// Returns the stored admission state of this node's server in a group. A node with one server uses group 0.
+    /// Returns this node's stored admission state for a Raft group. A node with one server uses group 0.
     pub fn admission_state(&self, group: u32) -> Option<&AdmissionState> {
         self.admission_states.get(&group)
     }
 
-    /// Stores the admission state of this node's server in a group with the next write, if it has changed.
+    /// Sets this node's admission state for a Raft group. If the state has changed, the next write persists it.
     pub fn store_admission_state(&mut self, group: u32, admission_state: &AdmissionState) {
         if self.admission_state(group) != Some(admission_state) {
             self.admission_states.insert(group, admission_state.clone());
@@ -264,8 +263,8 @@ impl Wal {
         }
     }
 
-    /// Appends records and makes them durable. The first call of a boot writes a frame even without
-    /// records, so that the boot number is durable before any message leaves the server.
+    /// Appends records and makes them durable. The first call after a boot writes a frame even without records, so that
+    /// the boot number is durable before any message leaves the server.
     ///
     /// # Errors
     ///
@@ -298,7 +297,7 @@ impl Wal {
         self.bytes_min.max(GROWTH_MAX * self.bytes_after_rewrite)
     }
 
-    /// Replaces the contents of the disk by these records, atomically and durably.
+    /// Replaces the contents of the disk with `records`, atomically and durably.
     ///
     /// # Errors
     ///

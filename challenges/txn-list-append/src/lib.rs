@@ -1,8 +1,9 @@
-//! Strictly serializable transactions over lists: each takes effect at one moment between its request and its reply.
+//! Strictly serializable transactions over lists. Each transaction takes effect at a single instant between its request
+//! and its reply.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `keys` and `whole`.
-//! - [`hardened`] has [`OnLog`], the default solution, which builds on [`raft`].
+//! - Module [`steps`] contains the lesson's earlier steps, in submodules `keys` and `whole`.
+//! - Module [`hardened`] contains [`OnLog`], the default solution, which builds on the [`raft`] crate.
 
 pub mod hardened;
 pub mod steps;

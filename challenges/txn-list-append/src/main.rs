@@ -1,4 +1,4 @@
-//! The `txn-list-append` binary: the solution and the strategies that lead to it.
+//! The `txn-list-append` binary: runs the final solution or one of the lesson's earlier steps.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

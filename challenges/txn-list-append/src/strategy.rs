@@ -28,7 +28,7 @@ impl Strategy {
     #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
     pub const Root: Self = Self::Simple;
 
-    /// Creates a node that follows this strategy. Only `Raft` calls `disk`.
+    /// Creates a node that uses this strategy. Only the `Raft` strategy opens the disk.
     pub fn node<D: Disk>(
         self,
         cx: &Context,

@@ -1,4 +1,4 @@
-//! Step 6, the solution: the [`raft`] crate, which persists its log and serves reads without log entries.
+//! Step 6, the final solution. It uses the [`raft`] crate, which persists its log and serves reads without log entries.
 //!
 //! The crate applies the same commands in the same order on every node, exactly once. This file only dispatches
 //! requests: a change is appended to the log, and a read waits for a read index.
@@ -25,7 +25,7 @@ pub enum Request {
     Read { key: ExactJson },
     /// Sets the value of a key.
     Write { key: ExactJson, value: ExactJson },
-    /// Sets the value of a key to `to` if it is `from`.
+    /// Sets the value of a key to `to` if the current value is `from`.
     Cas {
         key: ExactJson,
         from: ExactJson,
@@ -42,9 +42,9 @@ pub enum Request {
 pub enum Reply {
     /// The value of the key.
     ReadOk { value: ExactJson },
-    /// The value is set.
+    /// The write succeeded.
     WriteOk {},
-    /// The value is changed.
+    /// The compare-and-set succeeded.
     CasOk {},
 }
 

@@ -1,4 +1,4 @@
-//! The state machine: a key-value store on a single machine.
+//! The state machine: a plain key-value store with no replication logic.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub struct Registers(BTreeMap<String, ExactJson>);
 pub enum Change {
     /// Sets the value.
     Write { key: ExactJson, value: ExactJson },
-    /// Sets the value to `to` if it is `from`.
+    /// Sets the value to `to` if the current value is `from`.
     Cas {
         key: ExactJson,
         from: ExactJson,
@@ -30,7 +30,7 @@ pub enum Change {
 pub enum Refusal {
     /// The key was never written.
     NoSuchKey,
-    /// The register holds this value instead of the expected one.
+    /// A compare-and-set failed. Contains the register's actual value.
     Is(ExactJson),
 }
 

@@ -10,11 +10,11 @@ use raft::ExactJson;
 use crate::hardened::registers::Registers;
 use crate::steps::node::{Operation, Step, deliver};
 
-/// Applies each operation at the node that receives it.
+/// A replica that applies each operation locally and replicates changes in the background.
 #[derive(Default)]
 pub struct Copies(RefCell<Registers>);
 
-/// A change that another node has made.
+/// A message that replicates a change to another node.
 #[derive(Serialize, Deserialize)]
 pub struct Copy {
     change: Operation,
@@ -40,7 +40,7 @@ impl Step for Copies {
     }
 
     fn receive(&self, Copy { change }: Copy, _cx: &Context) -> Copied {
-        // A compare-and-set can fail here after it succeeded at the sender. The replicas have then diverged.
+        // A compare-and-set can fail here even though it succeeded at the sender. The replicas have then diverged.
         let _ = change.on(&mut self.0.borrow_mut());
         Copied {}
     }

@@ -1,4 +1,5 @@
-//! The node that the first four steps share. It parses requests, and passes operations and peer messages to its step.
+//! The node type shared by the lesson's first four steps. The node parses requests, and passes operations and peer
+//! messages to a [`Step`].
 
 use glomers::Call;
 use glomers::prelude::*;
@@ -7,7 +8,8 @@ use serde::de::DeserializeOwned;
 
 use crate::hardened::registers::{Change, Registers};
 
-/// A replication protocol: which node executes an operation, and when it may reply.
+/// The replication protocol of one lesson step. The protocol decides which node executes an operation, and when that
+/// node may reply.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
@@ -28,7 +30,7 @@ pub trait Step: 'static {
     async fn background(&self, _cx: &Context) {}
 }
 
-/// An operation of a client.
+/// A client operation.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Operation {
@@ -59,7 +61,7 @@ impl Operation {
     }
 }
 
-/// The requests of clients and nodes.
+/// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -82,7 +84,7 @@ pub enum Request<M> {
     Peer(M),
 }
 
-/// The replies to clients and nodes.
+/// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -100,7 +102,7 @@ pub struct Outcome {
     value: ExactJson,
 }
 
-/// The requests that nodes send.
+/// A request to another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Outgoing<O, M> {

@@ -1,6 +1,7 @@
 //! Step 2: one node, the *primary*, executes all operations.
 //!
-//! This is linearizable, but the store is unavailable while the primary is down, and its data is lost in a crash.
+//! This is linearizable, but the store is unavailable while the primary is down, and all data is lost if the primary
+//! crashes.
 
 use std::cell::RefCell;
 
@@ -14,7 +15,7 @@ use crate::steps::node::{Operation, Step, forward};
 #[derive(Default)]
 pub struct Primary(RefCell<Registers>);
 
-/// This step has no messages of its own. Nodes only forward operations.
+/// An uninhabited message type. This step needs no messages of its own, because nodes only forward operations.
 #[derive(Serialize, Deserialize)]
 pub enum Nothing {}
 

@@ -6,7 +6,7 @@
 //!
 //! Step 3 is **wrong**: a partitioned primary looks the same as a crashed one, so a partition causes split brain.
 //!
-//! Step 4 also requires replies from a quorum. Any two quorums share a node, and that node knows the later view. So
+//! Step 4 also requires replies from a quorum. Any two quorums share a node, and that node has seen the later view. So
 //! only one primary can reach a quorum, and a new primary learns everything that its predecessor acknowledged.
 
 use std::cell::{Cell, RefCell};
@@ -22,7 +22,7 @@ use crate::steps::node::{Operation, Step, ask, forward};
 /// The interval between the primary's heartbeats.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long the primary waits for a backup before it continues without it.
+/// How long the primary waits for a backup to reply before continuing without that backup.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The time without a heartbeat after which the next node takes over. The node after that waits twice as long, and
@@ -33,12 +33,12 @@ const TAKEOVER_TIMEOUT: Duration = Duration::from_millis(500);
 pub struct Successor {
     /// The number of other nodes that must reply to the primary.
     required_replies: usize,
-    /// The latest view that this node knows.
+    /// The latest view that this node has seen.
     view: Cell<u64>,
     /// Whether this node is the primary, and has recovered its predecessor's state.
     is_primary: Cell<bool>,
     replica: RefCell<Copy>,
-    /// When this node last heard from a primary.
+    /// The time at which this node last heard from a primary.
     last_heard: Cell<Instant>,
 }
 
@@ -59,7 +59,7 @@ pub enum Message {
     Copy(Copy),
     /// Starts a view, and asks for the receiver's replica.
     TakeOver {
-        /// The view that begins.
+        /// The new view.
         view: u64,
     },
 }
@@ -67,19 +67,19 @@ pub enum Message {
 /// A backup's reply.
 #[derive(Serialize, Deserialize)]
 pub struct Answer {
-    /// The backup's latest view. If it is greater than the request's view, the request was rejected.
+    /// The backup's latest view. If this is greater than the request's view, the request was rejected.
     view: u64,
     /// The backup's replica, in a reply to `TakeOver`.
     copy: Option<Copy>,
 }
 
 impl Successor {
-    /// Creates a node of step 3, which needs no replies.
+    /// Creates a node for step 3, in which the primary needs no replies from backups.
     pub fn alone() -> Self {
         Self::with_required_replies(0)
     }
 
-    /// Creates a node of step 4.
+    /// Creates a node for step 4, in which the primary needs replies from a quorum.
     pub fn with_majority(cx: &Context) -> Self {
         // Together with the primary, this many backups form a quorum.
         Self::with_required_replies(cx.nodes().len() / 2)
@@ -182,7 +182,7 @@ impl Step for Successor {
             copy.version += 1;
             (operation.on(&mut copy.registers), copy.clone())
         };
-        // A read must wait too, because only the other nodes know whether this node is still the primary.
+        // A read must wait too, because only the other nodes can confirm that this node is still the primary.
         self.call_all(view, &Message::Copy(copy), cx).await?;
         outcome
     }

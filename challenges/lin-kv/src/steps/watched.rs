@@ -8,7 +8,7 @@ use glomers::prelude::*;
 
 use crate::simple::{Entry, Operation, Raft, Reply, Request, Role};
 
-/// The number of entries, from the end of the log, that the player and the book display.
+/// The number of entries, from the end of the log, that are shown in visualizations.
 const SHOWN_ENTRIES: usize = 12;
 
 /// A node of the one-file Raft that reports its state.
@@ -26,8 +26,8 @@ impl Watched {
         }
     }
 
-    /// Creates a follower that, as a leader, commits any entry that a quorum has, whatever its term. Such an entry can
-    /// be overwritten, as in Figure 8 of the paper.
+    /// Creates a node with a deliberate bug. As leader, the node commits any entry that is stored on a quorum, even an
+    /// entry from an earlier term. Such an entry can be overwritten, as in Figure 8 of the paper.
     pub fn without_term_check(cx: &Context) -> Self {
         Self {
             skips_term_check: true,
@@ -35,7 +35,7 @@ impl Watched {
         }
     }
 
-    /// Runs a task of the node, and inspects the server each time the task yields.
+    /// Runs `task`, and calls `inspect` each time the task yields.
     async fn watch<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
         let mut task = pin!(task);
         poll_fn(|waker| {
@@ -46,6 +46,7 @@ impl Watched {
         .await
     }
 
+    /// Reports the server's state. If the term check is disabled, first commits whatever a quorum has stored.
     fn inspect(&self, cx: &Context) {
         let mut server = self.raft.server.borrow_mut();
         if self.skips_term_check && server.role == Role::Leader {

@@ -1,4 +1,5 @@
-//! Tests the solution and the steps of the lesson against the adversary.
+//! Tests the solution and the steps of the lesson against the adversary, a nemesis that watches the run and attacks the
+//! current leader.
 
 use eddy_bench::simulation::FaultKind;
 use lin_kv::Strategy;

@@ -1,8 +1,8 @@
-//! Clusters, loads and measurements that the tests share.
+//! Shared test helpers for building clusters and loads, and for measuring runs.
 //!
-//! A compare-and-set correctly fails if the register holds another value, which is the usual case with random
-//! values. These tests therefore do not measure availability by the workload's ok-fraction. They use the fraction of
-//! operations that the register *answered*, with a value or a rejection.
+//! A compare-and-set correctly fails if the register holds another value, which is the usual case with random values.
+//! These tests therefore do not measure availability by the workload's ok-fraction. Instead, they use the fraction of
+//! *answered* operations, which either succeeded or were rejected by the register.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use raft::{Disks, Options};
 /// Latency of a message.
 pub const LATENCY: Duration = ms(10);
 
-/// Duration of a sync.
+/// Duration of a disk sync.
 pub const SYNC: Duration = ms(2);
 
 /// Time without faults at the end of a run.
@@ -37,7 +37,7 @@ pub fn options() -> Options {
     Options::with_request_timeout(REQUEST_TIMEOUT)
 }
 
-/// Returns a function that creates nodes with disks that survive restarts.
+/// Returns a node factory. The nodes' disks survive restarts.
 pub fn nodes(
     disks: &Disks,
     options: Options,
@@ -49,7 +49,7 @@ pub fn nodes(
     }
 }
 
-/// Returns a simulation of `count` nodes with these disks and a latency of [`LATENCY`].
+/// Returns a simulation of `count` nodes with the given disks and a latency of [`LATENCY`].
 pub fn cluster(seed: Seed, count: usize, disks: &Disks) -> Simulation {
     Simulation::new(seed)
         .nodes(count, nodes(disks, options()))
@@ -57,7 +57,7 @@ pub fn cluster(seed: Seed, count: usize, disks: &Disks) -> Simulation {
 }
 
 /// Returns the highest load used in published results for this workload, `--rate 100 --concurrency 10n`, with a
-/// fault-free tail.
+/// fault-free period at the end.
 pub fn load(count: usize) -> Load {
     Load::of(workload::LinKv)
         .rate(100.0)
@@ -95,14 +95,14 @@ pub fn assert_recovered(run: &Run) {
     );
 }
 
-/// Returns the operations of clients with their completions.
+/// Returns the invocation and completion of each client operation.
 pub fn operations(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
     let pairs = run.history().pairs();
     let pairs = pairs.filter(|(invocation, _)| invocation.is_client());
     pairs.filter_map(|(invocation, completion)| Some((invocation, completion?)))
 }
 
-/// Returns whether the register answered, with a value or a rejection.
+/// Returns whether an operation succeeded, or was rejected because of a missing key or a failed precondition.
 pub fn is_answered(completion: &Operation) -> bool {
     let is_rejection = |error: &eddy_bench::edn::Value| {
         let error = error.to_string();
@@ -134,8 +134,8 @@ pub fn node_of(invocation: &Operation, count: usize) -> usize {
     }
 }
 
-/// Returns the sorted latencies of the answered operations of type `f` that began at `from` or later and whose
-/// invocation matches the predicate `is_selected`.
+/// Returns the sorted latencies of the answered operations of type `f`. Includes only operations that began at `from`
+/// or later and whose invocation satisfies `is_selected`.
 pub fn latencies(
     run: &Run,
     f: &str,

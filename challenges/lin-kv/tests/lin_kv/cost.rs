@@ -9,7 +9,7 @@ use raft::Disks;
 
 use crate::cluster::{answered_fraction, latencies, load, node_of, nodes, options};
 
-/// The network latency. It is high enough to make other delays negligible.
+/// The network latency. The value is high enough to make other delays negligible.
 const LATENCY: Duration = ms(50);
 
 /// Latency of a request and its reply.
@@ -23,7 +23,7 @@ const TOLERANCE: Duration = ms(4);
 /// waits for its earliest message, so a request may be stuck behind a message between servers.
 const QUEUE_DELAY: Duration = LATENCY;
 
-/// The leader: in a new cluster the first node has the shortest election timeout.
+/// The index of the leader. In a new cluster, the first node has the shortest election timeout.
 const LEADER: usize = 0;
 
 /// Time by which a leader is elected.
@@ -46,8 +46,8 @@ fn run_light_load(seed: Seed, count: usize) -> Run {
     run
 }
 
-/// Asserts that operations of type `f` at the chosen nodes take at least `expected`. The fraction `share` of
-/// them must take at most `expected` plus the queue delay.
+/// Asserts that operations of type `f` at the selected nodes take at least `expected`, and that the latency at quantile
+/// `share` is at most `expected` plus the queue delay.
 #[track_caller]
 fn assert_latency(
     run: &Run,
@@ -89,8 +89,9 @@ fn operation_at_leader_takes_one_round_trip() {
     });
 }
 
-/// In a three-node cluster, a follower that forwards a command can commit the entry as soon as it stores it.
-/// Its request for a read index also confirms the leader's authority. A read takes longer while a write is in progress.
+/// In a three-node cluster, a follower that forwards a command can commit the entry as soon as it stores it. A
+/// follower's request for a read index also confirms the leader's authority. A read takes longer while a write is in
+/// progress.
 #[test]
 fn operation_at_follower_of_three_nodes_takes_one_round_trip() {
     for_each_seed(|seed| {

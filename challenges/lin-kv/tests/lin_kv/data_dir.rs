@@ -22,7 +22,7 @@ fn damage_loses_no_acknowledged_write() {
     assert_eq!([&replies[0]["value"], &replies[1]["value"]], [10, 20]);
 }
 
-/// The stored log consists of a snapshot.
+/// The log in the fixture directory contains only a snapshot.
 #[test]
 fn directory_of_earlier_release_opens_and_is_then_protected() {
     let dir = DataDir::from_earlier_release(node);

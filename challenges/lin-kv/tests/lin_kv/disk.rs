@@ -42,7 +42,7 @@ fn slow_disks_do_not_depose_the_leader() {
             let disks = Disks::new(SYNC);
             let slow_disks = disks.clone();
             let mut options = options();
-            // Clients of this test wait for several syncs.
+            // Raise the timeout, because each request waits for several slow syncs.
             options.request_timeout = secs(8);
             let run = Simulation::new(seed)
                 .nodes(3, nodes(&disks, options))
@@ -82,7 +82,7 @@ fn acknowledged_changes_survive_torn_writes() {
         unsynced.fetch_add(disks.losses().unsynced, Ordering::Relaxed);
         torn.fetch_add(disks.losses().torn, Ordering::Relaxed);
     });
-    // Skip these checks when only one seed runs, because it may produce no torn write.
+    // Skip these checks when only one seed runs, because a single run may produce no torn write.
     if std::env::var_os("EDDY_SEED").is_none() {
         assert!(unsynced.into_inner() > 0, "no crash lost unsynced bytes");
         assert!(torn.into_inner() > 0, "no crash tore a write");

@@ -1,4 +1,4 @@
-//! An exhaustive search of all schedules of a few events in a small cluster.
+//! Exhaustive search: explores every ordering of a few events in a small cluster.
 
 use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::simulation::{Load, ms};

@@ -1,4 +1,4 @@
-//! Faults of every kind: operations stay linearizable, and the cluster recovers afterwards.
+//! Tests that operations stay linearizable under every kind of fault, and that the cluster recovers afterward.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::cluster::{
     nodes, operations, options, print_metrics, run_with_faults,
 };
 
-/// Each link is cut in each direction, two at a time.
+/// Every directed link is cut once, and two cuts are active at a time.
 #[test]
 fn one_way_cuts_leave_the_cluster_available() {
     for_each_seed(|seed| {
@@ -100,7 +100,7 @@ fn clock_skew_has_no_effect() {
     });
 }
 
-/// All faults at once, with logs so short that servers need snapshots to catch up.
+/// Injects all faults at once. Logs are compacted so often that servers need snapshots to catch up.
 #[test]
 fn all_faults_at_once_preserve_linearizability() {
     let total = for_each_seed(|seed| {

@@ -1,4 +1,4 @@
-//! Specification of lin-kv: the cost of operations, behavior under faults, and durability.
+//! Tests of lin-kv: the cost of operations, behavior under faults, and durability.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

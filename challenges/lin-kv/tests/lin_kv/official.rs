@@ -1,4 +1,4 @@
-//! Performance under the load that published results use: 100 ops/s and ten clients per node.
+//! Tests performance under the load used in published results: 100 ops/s and ten clients per node.
 
 use std::time::Duration;
 
@@ -43,7 +43,8 @@ fn operations_without_faults_take_little_more_than_a_round_trip() {
     }
 }
 
-/// Returns Maelstrom's partitions, except for the kind that would cut no link in a three-node cluster.
+/// Returns a schedule with Maelstrom's partition kinds. One kind is omitted, because it would cut no link in a
+/// three-node cluster.
 fn partitions() -> Schedule {
     let kinds = [
         PartitionKind::One,
@@ -53,8 +54,8 @@ fn partitions() -> Schedule {
     Partition::of(kinds).every(secs(3))
 }
 
-/// `--nemesis partition --nemesis-interval 3`. A partition is active half of the time and cuts off at most half of the
-/// nodes. The other nodes continue once they have a leader.
+/// Corresponds to `--nemesis partition --nemesis-interval 3`. A partition is active half of the time and cuts off at
+/// most half of the nodes. The other nodes continue once they have a leader.
 #[test]
 fn majority_stays_available_under_partitions() {
     for count in [3, 5] {

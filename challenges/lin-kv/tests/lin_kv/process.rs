@@ -37,7 +37,8 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
 const WRITE: &str = r#""type":"write","key":1,"value":5"#;
 const READ: &str = r#""type":"read","key":1"#;
 
-/// Successive tests run by one harness process must be independent, as with Maelstrom's `--test-count 2`.
+/// When one harness process runs several tests in a row, the tests must be independent, as with Maelstrom's
+/// `--test-count 2`.
 #[test]
 fn second_process_without_data_dir_finds_no_earlier_log() {
     assert!(run(None, &[WRITE])[1].contains("write_ok"));

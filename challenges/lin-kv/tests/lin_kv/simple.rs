@@ -1,4 +1,4 @@
-//! The one-file Raft. `EDDY_SEEDS=2000` runs these tests on more seeds.
+//! Tests of the one-file Raft in `src/simple.rs`. `EDDY_SEEDS=2000` runs these tests on more seeds.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::attack::{Traffic, assert_survives};
 /// The time allowed for recovery, which is enough for several split votes.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
 
-/// Returns a swarm with every fault except kills, because the one-file Raft has no disk.
+/// Returns a generator of random configurations with every fault except kills, because the one-file Raft has no disk.
 fn swarm() -> Swarm {
     crate::swarm::swarm().without(&[FaultKind::Kill])
 }

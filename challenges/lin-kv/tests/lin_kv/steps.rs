@@ -15,7 +15,7 @@ use crate::cluster::{LATENCY, SYNC, is_answered, load, node_of, operations, opti
 
 const NO_FAULTS: &str = "";
 
-/// The first node dies.
+/// The first node crashes and later restarts.
 const CRASH: &str = r#"
     {"at": 3, "do": "kill", "node": "n0"}
     {"at": 7, "do": "restart", "node": "n0"}
@@ -27,7 +27,7 @@ const PARTITION: &str = r#"
     {"at": 7, "do": "heal"}
 "#;
 
-/// Two nodes store the value 2 while n2 is partitioned, and then crash. n1 restarts late, so n0 and n2 elect n2.
+/// While n2 is partitioned, n0 and n1 store the value 2 and then crash. n1 restarts late, so n0 and n2 elect n2.
 const MAJORITY_CRASH: &str = r#"
     {"at": 2, "do": "request", "node": "n0", "body": {"type": "write", "key": "x", "value": 1}}
     {"at": 3, "do": "cut", "groups": [["n0", "n1"], ["n2"]]}

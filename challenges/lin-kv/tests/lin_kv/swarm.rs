@@ -39,8 +39,8 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     simulation.run(config.load().concurrency(clients))
 }
 
-/// Disks lose unsynced bytes. Logs are short and messages are small, so that snapshots are frequent and need
-/// several chunks. Only safety is checked, because some operations may never succeed in a harsh run.
+/// Disks lose unsynced bytes. The log and message size limits are low, so that snapshots are frequent and need several
+/// chunks. Only safety is checked, because some operations may never succeed under severe faults.
 #[test]
 fn random_faults_preserve_linearizability() {
     swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());

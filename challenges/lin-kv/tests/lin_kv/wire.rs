@@ -1,4 +1,4 @@
-//! Tests that a client reads back exactly the value that it stored, whatever its size.
+//! Tests that a client reads back exactly the value that it stored, however large the value is.
 
 use glomers::{Context, Link, Seams, serve};
 use lin_kv::LinKv;

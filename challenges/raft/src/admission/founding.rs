@@ -1,11 +1,11 @@
 //! Bootstraps a cluster. Servers with empty disks discover each other during the first pre-vote.
 //!
-//! The candidate buffers the pre-vote replies until all servers have shown that they are empty. It then
-//! records those servers and their disk IDs as the founders, and the election continues.
+//! The candidate buffers the pre-vote replies until all servers have reported an empty disk. The candidate then records
+//! those servers and their disk IDs as the founders, and the election continues.
 //!
-//! A quorum of empty servers may bootstrap without the others only if its servers started together. A server that
-//! has been cut off since the first start is empty too, and could otherwise found a second cluster with a server
-//! that has just lost its disk.
+//! A quorum of empty servers may bootstrap without the others only if its members started at about the same time. A
+//! server that has been cut off since the first start is empty too, and could otherwise found a second cluster with a
+//! server that has just lost its disk.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,15 +14,16 @@ use glomers::NodeId;
 
 use super::standing::{DiskId, Founders};
 
-/// The number of intervals within which servers count as having started together. A quorum also waits this long for
-/// the remaining servers before it bootstraps. So if a founder later loses its disk and restarts, it cannot appear
-/// to have started together with a server that missed the bootstrap. A longer window would delay a bootstrap with
-/// missing servers, and a shorter one would more often prevent such a bootstrap.
+/// Servers count as having started together if their start times are less than this many intervals apart. An interval
+/// is about one round trip. A quorum also waits this long for the remaining servers before it bootstraps. So if a
+/// founder later loses its disk and restarts, it cannot appear to have started together with a server that missed the
+/// bootstrap. A longer window would delay a bootstrap with missing servers, and a shorter one would more often prevent
+/// such a bootstrap.
 const START_INTERVALS: u32 = 3;
 
-/// The number of intervals for which a server's report that it is empty stays valid. Empty servers retry
-/// their pre-vote well within this time. Without a limit, a server that was partitioned during the bootstrap
-/// could count servers as empty long after they have stored data.
+/// A report of an empty disk expires after this many intervals. Empty servers retry their pre-vote well within this
+/// time. Without a limit, a server that was partitioned during the bootstrap could count servers as empty long after
+/// they have stored data.
 const SIGHTING_INTERVALS: u32 = 25;
 
 /// An empty server's view of the other empty servers.
@@ -32,13 +33,13 @@ pub(super) struct Founding<P> {
     interval: Duration,
     disks: Founders,
     sightings: BTreeMap<NodeId, Sighting>,
-    /// The time at which this server first saw an empty quorum whose servers started together.
+    /// The time at which this server first saw a quorum of empty servers that started together.
     quorum_since: Option<Duration>,
     /// The latest pre-vote reply of each server.
     buffered_replies: BTreeMap<NodeId, P>,
 }
 
-/// A server's latest proof that it is empty.
+/// The latest evidence that another server's disk is empty.
 struct Sighting {
     at: Duration,
     started_together: bool,
@@ -63,7 +64,7 @@ impl<P> Founding<P> {
         }
     }
 
-    /// Records that a server was empty at some time after this server got its current disk.
+    /// Records that `server` was empty at some time after the local server got its current disk.
     pub(super) fn record_sighting(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
         let sighting = Sighting {
             at: now,
@@ -84,7 +85,7 @@ impl<P> Founding<P> {
         std::mem::take(&mut self.buffered_replies)
     }
 
-    /// Returns the other founders, once the cluster may start.
+    /// Returns the other founders, or `None` if the cluster may not bootstrap yet.
     pub(super) fn conclude(&mut self, now: Duration) -> Option<Founders> {
         let lifetime = self.interval * SIGHTING_INTERVALS;
         self.sightings.retain(|_, it| now < it.at + lifetime);
@@ -107,7 +108,8 @@ impl<P> Founding<P> {
         Some(self.quorum_since? + self.start_window())
     }
 
-    /// Returns whether a quorum is empty, but has to wait for all servers because it did not start together.
+    /// Returns whether a quorum of empty servers must wait for all other servers, because its members did not start
+    /// together.
     pub(super) fn needs_all_servers(&self) -> bool {
         self.quorum_since.is_none() && self.is_quorum(self.sightings.len())
     }

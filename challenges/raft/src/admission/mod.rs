@@ -1,12 +1,14 @@
 //! Decides when a server that starts with an empty disk may vote and acknowledge entries.
 //!
-//! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term, or help
-//! elect a leader that lacks an entry that the server once acknowledged. The server cannot even detect the
-//! loss, because a first start looks the same. Every empty server therefore stays out of the protocol until
-//! it is admitted in one of two ways:
+//! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term, or acknowledge an
+//! entry, forget it, and then help elect a leader without that entry. The server cannot even detect the loss, because a
+//! first start looks the same. Every empty server therefore stays out of the protocol until it is admitted in one of
+//! two ways:
 //!
-//! - [`founding`]: the cluster is new, because all servers are empty, or a quorum of empty servers started together.
-//! - [`roll_call`]: the other servers report enough state to cover any promise that the server may have made.
+//! - Bootstrap (module [`founding`]): the cluster is new, because all servers are empty, or a quorum of empty servers
+//!   started together. These servers are the cluster's *founders*.
+//! - Recovery (module [`roll_call`]): the server polls the others in a *roll call*, and learns enough to honor any vote
+//!   or acknowledgement that it may have forgotten.
 //!
 //! [`Admission`] sits between a server and its network. It drops some messages, which is safe because the protocol
 //! tolerates loss, and attaches [`Note`]s to other messages. The first start of a cluster needs no extra message,
@@ -28,7 +30,7 @@ use self::roll_call::RollCall;
 pub use self::standing::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::{Term, Voters};
 
-/// Explains why an empty server does not bootstrap a cluster with the empty servers that it can reach.
+/// Explains why an empty server does not bootstrap a cluster even though it can reach a quorum of empty servers.
 const NEEDS_ALL: &str = "this node has no data, and neither have the nodes that respond. They did not start \
     together, so another node may have data. Start all nodes, or, if the cluster is new, restart these together";
 
@@ -36,7 +38,7 @@ const NEEDS_ALL: &str = "this node has no data, and neither have the nodes that 
 const NEEDS_REPORTS: &str = "this node has no data, but its cluster has started before. It waits for a quorum \
     of other nodes, including their leader";
 
-/// A server of a protocol with terms, pre-votes and votes.
+/// A server that runs an election protocol with terms, pre-votes and votes.
 ///
 /// The protocol must hold an election for term *t* only after a quorum has entered term *t* − 1 or later.
 /// This bounds the terms in which a server may have voted before it lost its disk.
@@ -69,7 +71,7 @@ pub enum Purpose {
     PreVoteReply,
     /// Requests a vote. Contains the term and the end of the candidate's log.
     Vote(Term, LogEnd),
-    /// Responds to a request for a vote in a term.
+    /// Responds to a vote request. Contains the term.
     VoteReply(Term),
     /// The message is not part of an election.
     Other,
@@ -88,9 +90,8 @@ pub struct Outbound<P> {
 
 /// The filter between a server and its network.
 ///
-/// The driver has the same contract as with [`Raft`](crate::Raft). It must store the
-/// [`state`](Self::state) with the records of each output, and make both durable before it sends the
-/// output's messages.
+/// The driver's contract is the same as for [`Raft`](crate::Raft). The driver must store the [`state`](Self::state)
+/// with the records of each output, and make both durable before it sends the output's messages.
 pub struct Admission<S: Participant> {
     id: NodeId,
     first_voters: Voters,
@@ -157,7 +158,8 @@ impl<S: Participant> Admission<S> {
         matches!(self.state.status, Status::Member { .. })
     }
 
-    /// Returns the reason why the server cannot participate, unless it is only waiting for an ordinary election.
+    /// Returns the reason why the server cannot participate. Returns `None` if the server has been admitted or is only
+    /// waiting for an ordinary first election.
     pub fn obstacle(&self) -> Option<&'static str> {
         match self.state.status {
             Status::New => self.founding.needs_all_servers().then_some(NEEDS_ALL),
@@ -171,7 +173,7 @@ impl<S: Participant> Admission<S> {
         self.log_message.take()
     }
 
-    /// Reads the note of a message, and passes the message to the server if that is safe.
+    /// Processes a message's admission note, and passes the message to the server if that is safe.
     pub fn receive(
         &mut self,
         server: &mut S,
@@ -187,8 +189,8 @@ impl<S: Participant> Admission<S> {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
                 server.step(now, from, packet);
             }
-            // Let the pre-vote through: a server that has caught up rejects it anyway, and the candidate may need
-            // the information in the reply.
+            // The candidate's log is behind this server's `floor`. Deliver the pre-vote if this server has caught up:
+            // the server will reject it anyway, and the candidate may need the information in the reply.
             (Status::Member { floor, .. }, Purpose::PreVote(_))
                 if server.report().log >= floor.log =>
             {
@@ -225,7 +227,7 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Returns the messages to send for an output of the server, including roll calls and their responses.
+    /// Filters the messages in the server's output, and adds any roll calls and roll call responses that are due.
     pub fn output(&mut self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let mut notes = Vec::from_iter(std::mem::take(&mut self.responses));
         if self.state.status == Status::Recovering {
@@ -258,8 +260,8 @@ impl<S: Participant> Admission<S> {
                 Status::Recovering => return None,
                 Status::Member { founders, floor } => {
                     let purpose = S::purpose(&packet);
-                    // Pre-votes always pass, because a server needs them to learn of its removal and to wake
-                    // a quiet group.
+                    // Pre-votes always pass, because a server needs them to learn of its removal and to wake an idle
+                    // Raft group whose timers are suspended.
                     if !floor.allows(purpose) && !matches!(purpose, Purpose::PreVote(_)) {
                         return None;
                     }
@@ -319,7 +321,7 @@ impl<S: Participant> Admission<S> {
             }
             Status::Member { floor, .. } => {
                 let mut report = server.report();
-                // Report at least the floor, because this server may have lost its own disk and may not have caught
+                // Report at least `floor.log`, because this server may have lost its own disk and may not have caught
                 // up yet.
                 report.log = report.log.max(floor.log);
                 Some(report)

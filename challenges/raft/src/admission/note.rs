@@ -5,31 +5,31 @@ use serde::{Deserialize, Serialize};
 use super::standing::{DiskId, Founders, LogEnd};
 use crate::message::{Term, Voters};
 
-/// An attachment to a message. A message without a note comes from a server that has been admitted.
+/// Admission data attached to a message. A message without a note comes from a server that has been admitted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
-    /// The sender is empty, and has not heard from any server with data.
+    /// The sender's disk is empty, and the sender has not heard from any server with data.
     New {
         /// The sender's disk.
         disk: DiskId,
-        /// The receiver's disk ID, if the sender has learned it. It proves that the note was sent after the
+        /// The receiver's disk ID, if the sender has learned it. Echoing the ID proves that the note was sent after the
         /// receiver got its current disk.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen: Option<DiskId>,
         /// The time since the sender started, in milliseconds.
         uptime_ms: u64,
     },
-    /// These servers started the cluster.
+    /// Lists the servers that bootstrapped the cluster.
     Founders(Founders),
-    /// The sender is empty, knows that the cluster has started before, and asks for a report.
+    /// Requests a [`Report`]. The sender's disk is empty, but the cluster already exists.
     RollCall {
         /// The sender's disk.
         disk: DiskId,
     },
     /// The response to a roll call.
     Present {
-        /// The disk ID from the roll call.
+        /// The disk ID of the server that sent the roll call.
         caller: DiskId,
         /// The sender's state, or `None` if it has not been admitted either.
         report: Option<Report>,

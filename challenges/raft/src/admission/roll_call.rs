@@ -1,17 +1,18 @@
-//! Recovery: an empty server of an existing cluster asks the others what it may have promised.
+//! Recovery from a lost disk. In a *roll call*, an empty server polls the other servers of an existing cluster, to find
+//! out which votes and acknowledgements it may have forgotten.
 //!
-//! The server is admitted once it has responses from the leader of the highest reported term *T* and from a
-//! quorum of other servers. That quorum overlaps every quorum that the server was part of before it lost its
-//! disk:
+//! The server is admitted once it has responses from the leader of the highest reported term *T* and from a quorum of
+//! other servers. That quorum overlaps every quorum that included the server before the disk was lost:
 //!
-//! - No term after *T* had a leader when the disk was lost. The leader of *T* therefore has every
-//!   acknowledged entry that is or can become committed, and its log becomes the server's [`Floor`].
+//! - No term after *T* had a leader when the disk was lost. The leader of *T* therefore has every acknowledged entry
+//!   that is or can become committed, and the end of that leader's log becomes the server's [`Floor`]: the server votes
+//!   only for logs that are at least as up-to-date.
 //! - No term after *T* + 1 had a candidate, because a candidate needs pre-votes from a quorum in the term
 //!   before its own. The server therefore votes from term *T* + 2 on.
-//! - A server that has not responded may be a candidate of *T* + 1, and win with the lost disk's vote. That
-//!   vote was a promise to acknowledge no more entries of *T*. The server keeps that promise by rejoining in *T* + 1,
-//!   which deposes the leader. If all servers have responded, there is no such candidate, and the server rejoins in
-//!   *T*.
+//! - A server that has not responded may be a candidate in *T* + 1, and may win with a vote that was lost with the
+//!   disk. That vote was a promise to acknowledge no more entries of *T*. The recovering server keeps that promise by
+//!   rejoining in *T* + 1, which deposes the leader. If all servers have responded, there is no such candidate, and the
+//!   server rejoins in *T*.
 //!
 //! If too few servers have data to elect a leader, as in a cluster of two, all servers must respond instead.
 
@@ -26,7 +27,7 @@ use crate::message::{Term, Voters};
 
 /// The responses to a server's roll calls.
 pub(super) struct RollCall {
-    /// The latest response of each server; `None` if it is empty too.
+    /// Each server's latest response, which is `None` if that server has not been admitted either.
     responses: BTreeMap<NodeId, Option<Report>>,
     /// Servers that have sent a message to this server. Roll calls go to them too, because membership changes may
     /// have removed all initial voters.
@@ -98,8 +99,8 @@ impl RollCall {
         }
 
         let (term, first_vote) = if has_quorum_and_leader && !voters.contains(id) {
-            // This server is not a voter in the leader's committed configuration, so no candidate that depends on
-            // its vote can win.
+            // This server is not a voter in the leader's committed configuration, so no candidate can win with this
+            // server's vote.
             (term, term + 1)
         } else if all_responded && voters == first_voters {
             (term, term + 2)

@@ -26,13 +26,13 @@ impl fmt::Display for DiskId {
     }
 }
 
-/// The servers that started a cluster, with the disks that they had then.
+/// The servers that bootstrapped a cluster, and their disk IDs at that time.
 pub type Founders = BTreeMap<NodeId, DiskId>;
 
 /// A server's admission state: the ID of its disk, and whether the server has been admitted with that disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmissionState {
-    /// The disk.
+    /// The ID of the server's current disk.
     pub disk: DiskId,
     /// The stage of the server's admission.
     pub status: Status,
@@ -42,7 +42,8 @@ pub struct AdmissionState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// The server is empty, and so is every server that it has heard from. It takes part in pre-votes only.
+    /// The server's disk is empty, and the server has heard only from other empty servers. The server takes part in
+    /// pre-votes only.
     New,
     /// The server is empty, but the cluster already exists. The server does not participate at all.
     Recovering,
@@ -72,18 +73,19 @@ pub struct LogEnd {
     pub index: Index,
 }
 
-/// Limits that keep a server's votes consistent with anything that it did before it lost its disk.
+/// Lower bounds on a server's votes. They keep the server from contradicting its actions before a disk loss.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Floor {
     /// The first term in which the server is certain not to have voted.
     pub first_vote: Term,
-    /// The end of a log that contains every committed entry that the server may have acknowledged.
+    /// The server votes only for logs that are at least this up-to-date. Such logs contain every committed entry that
+    /// the server may have acknowledged.
     pub log: LogEnd,
 }
 
 impl Floor {
-    /// Returns whether a message respects the limits. They apply to the server's own candidacy too, which
-    /// includes a vote for itself.
+    /// Returns whether a message respects the limits. The limits also apply when the server is a candidate, because a
+    /// candidate votes for itself.
     pub(super) fn allows(&self, purpose: Purpose) -> bool {
         match purpose {
             Purpose::PreVote(log) => log >= self.log,

@@ -1,4 +1,4 @@
-//! A log in a real file, and the directory that contains it.
+//! Stores the log in a real file, and selects the data directory.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
@@ -12,10 +12,10 @@ use glomers::Context;
 use super::node_dir::{NodeDir, with_path};
 use super::{Disk, REPLACEMENT, Written};
 
-/// The environment variable in which Eddy names a directory that survives restarts of a node.
+/// The environment variable that Eddy, the test harness, sets to a directory that survives node restarts.
 const DATA_DIR: &str = "EDDY_DATA_DIR";
 
-/// The name prefix of temporary data directories. A process ID and a start time follow it.
+/// The name prefix of temporary data directories. The prefix is followed by a process ID and a start time.
 const TEMPORARY_PREFIX: &str = "glomers-raft-";
 
 /// A real file. Syncing runs on another thread, so the node continues to handle messages.
@@ -58,8 +58,8 @@ impl FileDisk {
         })
     }
 
-    /// Opens the log of this node in the directory that [`data_dir`] returns for `explicit_dir`. If another process
-    /// has locked the directory, the node [fails](Context::fail), so that its process exits.
+    /// Opens this node's log under [`data_dir`], to which `explicit_dir` is passed. If another process has locked the
+    /// directory, the node [fails](Context::fail), so that its process exits.
     ///
     /// # Errors
     ///
@@ -74,7 +74,7 @@ impl FileDisk {
         })
     }
 
-    /// Returns the directory of the node, in which it may keep other files beside its log.
+    /// Returns the node's directory. The node may store other files there, next to its log.
     pub fn dir(&self) -> &Path {
         self.dir.path()
     }
@@ -174,10 +174,10 @@ async fn run_blocking<T: Send + 'static>(
 /// Returns the directory in which this process keeps its logs: `explicit_dir`, or the value of
 /// `EDDY_DATA_DIR`, or a new temporary directory.
 ///
-/// Only the first two can be found again after a restart, so a node that will be restarted needs one of them. Eddy sets
-/// `EDDY_DATA_DIR`. Maelstrom sets no directory, but never restarts a node. Each process gets a new temporary
-/// directory, because it must not recover the log of an earlier test. On systems with `/proc`, the temporary
-/// directories of exited processes are removed.
+/// A temporary directory cannot be found again after a restart, so a node that will be restarted needs one of the first
+/// two options. Eddy sets `EDDY_DATA_DIR`. Maelstrom sets no directory, but never restarts a node. Each process gets a
+/// new temporary directory, so that the process cannot recover the log of an earlier test. On systems with `/proc`, the
+/// temporary directories of exited processes are removed.
 ///
 /// # Errors
 ///
@@ -194,7 +194,7 @@ pub fn data_dir(explicit_dir: Option<PathBuf>) -> io::Result<PathBuf> {
     }
 }
 
-/// Creates a directory that did not exist before, named after this process.
+/// Creates a new directory whose name contains this process's ID and start time.
 fn create_temporary(temp: &Path) -> io::Result<PathBuf> {
     let pid = process::id();
     let start_ticks = start_time(pid).unwrap_or(0);
@@ -209,8 +209,8 @@ fn create_temporary(temp: &Path) -> io::Result<PathBuf> {
     }
 }
 
-/// Removes the temporary directories of processes that have ended. A process id may be reused, so
-/// the start time decides whether a running process is the one that the directory is named after.
+/// Removes the temporary directories of exited processes. Process IDs can be reused, so a directory belongs to a
+/// running process only if the start time matches too.
 fn remove_abandoned(temp: &Path) {
     if start_time(process::id()).is_none() {
         return;
@@ -224,7 +224,7 @@ fn remove_abandoned(temp: &Path) {
     }
 }
 
-/// Returns the process id and start time in the name of a temporary directory.
+/// Parses the process ID and start time from the name of a temporary directory.
 fn owner(name: &OsStr) -> Option<(u32, u64)> {
     let mut parts = name.to_str()?.strip_prefix(TEMPORARY_PREFIX)?.split('-');
     Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))

@@ -10,8 +10,8 @@ use rand::{Rng, RngExt};
 
 use super::{Disk, Written};
 
-/// The disks of a cluster, by node. Clones share the same disks, so a function that creates nodes
-/// can give a restarted node its disk again.
+/// The disks of a cluster, by node. Clones share the same disks, so a node factory can give a restarted node its
+/// previous disk.
 #[derive(Clone, Default)]
 pub struct Disks {
     disks: Rc<RefCell<BTreeMap<String, Rc<RefCell<DiskContents>>>>>,
@@ -19,7 +19,7 @@ pub struct Disks {
     losses: Rc<RefCell<Losses>>,
 }
 
-/// Counts of the effects of crashes on disks. Tests use them to assert that torn writes occurred.
+/// Crash and data loss counters. Tests use them to assert that torn writes occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
     /// Number of times a disk was opened again after a crash.
@@ -34,7 +34,7 @@ pub struct Losses {
 #[derive(Debug, Default)]
 struct DiskContents {
     durable: Vec<u8>,
-    /// Number of bytes that the last replacement wrote.
+    /// Number of bytes written by the last call to `replace`.
     replaced_bytes: usize,
     /// The bytes that have been appended but not yet synced.
     unsynced_bytes: Vec<u8>,
@@ -78,7 +78,7 @@ impl Disks {
         }
     }
 
-    /// Returns the effects of all crashes so far.
+    /// Returns the crash and data loss counters.
     pub fn losses(&self) -> Losses {
         *self.losses.borrow()
     }

@@ -19,10 +19,10 @@ pub use memory::{Disks, MemoryDisk};
 pub const REPLACEMENT: &str = "To replace this node, move its directory away and restart it while all other \
     nodes run. It then recovers its data from them";
 
-/// A disk operation in progress.
+/// A future that resolves when a disk write is durable.
 pub type Written<'a> = Pin<Box<dyn Future<Output = io::Result<()>> + 'a>>;
 
-/// A file that survives its process.
+/// A file whose contents survive a process restart.
 pub trait Disk: 'static {
     /// Returns the name of the disk for log messages.
     fn name(&self) -> String;
@@ -30,9 +30,8 @@ pub trait Disk: 'static {
     /// Reads the whole file. Called once, before anything is written.
     fn read(&mut self) -> io::Result<Vec<u8>>;
 
-    /// Returns the length in bytes of a prefix of the file that is known to have been synced. Recovery fails
-    /// if any of those bytes are damaged or missing. With the default of 0, recovery treats any damage at the
-    /// end as a torn write.
+    /// Returns how many bytes at the start of the file are known to have been synced. Recovery fails if any of those
+    /// bytes are damaged or missing. With the default of 0, recovery treats any damage at the end as a torn write.
     fn synced_length(&self) -> io::Result<u64> {
         Ok(0)
     }

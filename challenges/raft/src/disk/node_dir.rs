@@ -1,9 +1,8 @@
-//! The directory of one node: its lock, and the record of how much of its log is durable.
+//! Locks a node's directory, and tracks how much of the node's log is durable.
 //!
-//! A truncated log looks like a log whose last write was torn. To distinguish the two, the file `raft.synced`
-//! records how many bytes of the log are known to be durable. It is written only after the log has been
-//! synced. Any version that survives a crash is therefore a valid lower bound, and the file itself needs no
-//! sync.
+//! A truncated log looks like a log whose last write was torn. To distinguish the two, the file `raft.synced` records
+//! how many bytes of the log are known to be durable. That file is written only after the log has been synced. Any
+//! version that survives a crash is therefore a valid lower bound, and the file itself needs no sync.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
@@ -12,7 +11,7 @@ use std::path::{Path, PathBuf};
 /// The file with the synced length: eight bytes and their CRC-32, both little endian.
 const SYNCED: &str = "raft.synced";
 
-/// A directory that no other process uses while this value exists.
+/// A node's directory, which stays locked against other processes until this value is dropped.
 pub(super) struct NodeDir {
     path: PathBuf,
     /// Holds the lock, which the operating system releases when the process ends for any reason.
@@ -37,7 +36,7 @@ impl NodeDir {
         &self.path
     }
 
-    /// Makes the names of the directory's files durable.
+    /// Syncs the directory, which makes its entries durable.
     pub(super) fn sync(&self) -> io::Result<()> {
         self.handle
             .sync_all()
@@ -135,8 +134,9 @@ fn lock(dir: &File) -> io::Result<()> {
     }
 }
 
-/// Creates a directory and any missing parents, and makes their names durable. The parent is synced even if
-/// the directory exists, because an earlier process may have crashed between creating and syncing it.
+/// Creates a directory and any missing parents, and makes their directory entries durable. The parent is synced even if
+/// the directory exists, because an earlier process may have crashed between creating the directory and syncing the
+/// parent.
 fn create_dir_durably(dir: &Path) -> io::Result<()> {
     let parent = parent(dir);
     if !parent.is_dir() {

@@ -1,7 +1,7 @@
 //! The pending commands and reads of a replica's clients.
 //!
-//! Requests wait here until they complete. Messages may be lost, so a follower forwards a request again if
-//! the leader changes or does not reply in time.
+//! Requests wait here until they complete. Messages may be lost, so a follower resends a request if the leader changes
+//! or does not reply in time.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -41,7 +41,7 @@ impl Attempt {
     }
 }
 
-/// Commands of this node's clients whose outcome is not known yet.
+/// Pending commands from this node's clients.
 pub(super) struct Commands<M: StateMachine> {
     /// The name of this node's session, which includes the ID of its disk.
     node: NodeId,
@@ -60,8 +60,8 @@ struct WaitingCommand<M: StateMachine> {
 impl<M: StateMachine> Commands<M> {
     pub(super) fn new(node: &str, disk: DiskId, boot: u64) -> Self {
         Self {
-            // The boot count restarts at 1 on a new disk. Without the disk ID, stamps would be reused after a
-            // disk loss.
+            // The boot count restarts at 1 on a new disk. Without the disk ID, command IDs would be reused after a disk
+            // loss.
             node: format!("{node}@{disk}").into(),
             boot,
             last_sequence: 0,
@@ -73,7 +73,7 @@ impl<M: StateMachine> Commands<M> {
         self.waiting.len()
     }
 
-    /// Accepts a command. Returns its sequence number and the receiver of its outcome.
+    /// Accepts a command. Returns its sequence number and a channel that receives its output.
     pub(super) fn accept(&mut self, command: M::Command) -> (u64, oneshot::Receiver<M::Output>) {
         let sequence = self.last_sequence + 1;
         self.last_sequence = sequence;
@@ -89,8 +89,8 @@ impl<M: StateMachine> Commands<M> {
         (sequence, outcome)
     }
 
-    /// Stops waiting for a command and returns its error. The error is definite only if the command was never
-    /// submitted to a leader.
+    /// Stops waiting for a command and returns the error for its client. The error is definite only if the command was
+    /// never submitted to a leader.
     pub(super) fn give_up(&mut self, sequence: u64) -> Error {
         match self.waiting.remove(&sequence) {
             Some(WaitingCommand { attempt: None, .. }) => {
@@ -107,7 +107,7 @@ impl<M: StateMachine> Commands<M> {
         attempt: &Attempt,
         options: &Options,
     ) {
-        // A command in the leader's own log needs no second attempt in the same term.
+        // A leader never retries within a term, because the command is already in its log.
         let is_leader = raft.is_leader();
         let retry_interval = if is_leader {
             Duration::MAX / 2
@@ -155,7 +155,7 @@ impl<M: StateMachine> Commands<M> {
         }
     }
 
-    /// Answers the clients of commands that a snapshot includes.
+    /// Replies to the clients whose commands are covered by a newly installed snapshot.
     pub(super) fn complete_from_sessions(&mut self, sessions: &Sessions<M::Output>) {
         let outcome = |sequence: u64| sessions.outcome(&self.node, self.boot, sequence);
         let completed: Vec<_> = self
@@ -205,7 +205,7 @@ impl Reads {
         self.new.len()
     }
 
-    /// Accepts a read. Returns the receiver that is notified when it may be served.
+    /// Accepts a read. Returns a channel that is signaled when the read may be served.
     pub(super) fn accept(&mut self) -> oneshot::Receiver<()> {
         let (client, confirmed) = oneshot::channel();
         self.new.push(client);
@@ -253,7 +253,7 @@ impl Reads {
         }
     }
 
-    /// Serves the reads whose index is applied.
+    /// Serves the reads whose read index has been applied.
     pub(super) fn serve(&mut self, applied: Index) {
         self.waiting.retain(|_, reads| {
             let ready = reads.index.is_some_and(|index| index <= applied);

@@ -1,9 +1,9 @@
 //! A replica: a Raft server with its disk, its state machine, and the clients of its node.
 //!
-//! The replica processes its input in batches, called turns. In each turn, it writes the server's output to
-//! disk with a single sync, sends the messages, applies committed entries, and replies to clients. Input that
-//! arrives during a sync waits for the next turn, so the busier a node is, the more commands share a sync and
-//! a message. Only heartbeats do not wait.
+//! The replica processes its input in batches. For each batch, the replica writes the server's output to disk with a
+//! single sync, sends the messages, applies committed entries, and replies to clients. Input that arrives during a sync
+//! waits for the next batch, so the busier a node is, the more commands share a sync and a message. Only heartbeats do
+//! not wait.
 
 mod clients;
 mod replicated;
@@ -34,11 +34,11 @@ use crate::server::{Config, Output, Raft};
 use crate::session::Stamped;
 use crate::wal::{Recovered, Wal};
 
-/// Maximum number of commands that wait for their outcome, and of reads that wait for the next
-/// turn. Further requests fail as temporarily unavailable.
+/// The limit on the combined number of pending commands and reads queued for the next batch. Further requests fail as
+/// temporarily unavailable.
 const MAX_WAITING: usize = 10_000;
 
-/// The longest sleep between two turns. It is needed because tokio's timers have a limited range.
+/// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
 
 /// A replicated state machine: every server applies the same commands in the same order, so all
@@ -59,7 +59,7 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
     }
 }
 
-/// A command in the log of a state machine.
+/// A state machine's command as it is stored in the log, with a unique ID for deduplication.
 pub type LogCommand<M> = Rc<Stamped<<M as StateMachine>::Command>>;
 
 /// A message between two replicas of a state machine.
@@ -68,18 +68,18 @@ pub type Message<M> = Envelope<LogCommand<M>>;
 /// The settings of a replica.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Timeouts and sizes of the protocol.
+    /// The protocol's timeouts and size limits.
     pub raft: Config,
     /// Time after which a client's request fails. Should be less than the client's own timeout.
     pub request_timeout: Duration,
     /// Time after which a follower forwards a command or read to the leader again.
     pub retry_interval: Duration,
-    /// Size of the log on disk below which no snapshot is taken, in bytes.
+    /// No snapshot is taken while the log on disk is smaller than this many bytes.
     pub log_bytes_min: u64,
 }
 
 impl Options {
-    /// Returns the default settings with a request timeout.
+    /// Returns the default settings with the given request timeout.
     pub fn with_request_timeout(request_timeout: Duration) -> Self {
         Self {
             raft: Config::default(),
@@ -181,7 +181,8 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Performs a linearizable read. `view` sees every command that completed before this call.
+    /// Performs a linearizable read. The closure `view` sees the effects of every command that completed before this
+    /// call.
     ///
     /// # Errors
     ///
@@ -212,8 +213,8 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Runs the replica. A node calls this from its `background` method. If the disk fails, its contents are
-    /// unknown and the replica must stop participating, so it terminates the node.
+    /// Runs the replica. A node calls this from its `background` method. If the disk fails, this method terminates the
+    /// node, because the disk's contents are then unknown and the replica must stop participating.
     pub async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a replica is run once");
         if let Err(e) = self.run_turns(cx, wal).await {
@@ -296,13 +297,13 @@ impl<M: StateMachine> Replica<M> {
             send(cx, self.state.borrow().admission.filter(messages));
         };
         if has_input {
-            // Restore the notification that this loop consumed, because the next turn needs it too.
+            // Restore the notification that this loop consumed, so that the new input triggers the next batch.
             self.input_arrived.notify_one();
         }
         outcome
     }
 
-    /// Sleeps until a time on the replica's clock, but not longer than [`MAX_SLEEP`].
+    /// Sleeps until `time` on the replica's clock, but not longer than [`MAX_SLEEP`].
     async fn sleep_until(&self, time: Duration) {
         let time = time.min(self.now() + MAX_SLEEP);
         sleep_until(self.start + time).await;
@@ -364,7 +365,7 @@ impl<M: StateMachine> State<M> {
         self.raft.output()
     }
 
-    /// Returns the time at which the next turn is due if no input arrives first.
+    /// Returns the time at which the next batch is due if no input arrives first.
     fn deadline(&self, retry_interval: Duration) -> Duration {
         let is_following = self.raft.leader_id().is_some() && !self.raft.is_leader();
         let commands = self.commands.retry_at(retry_interval);
@@ -397,7 +398,7 @@ impl<M: StateMachine> State<M> {
         Ok(())
     }
 
-    /// Replaces applied entries by a snapshot. Returns the records that replace the log on disk.
+    /// Replaces the applied entries with a snapshot. Returns the records that replace the log on disk.
     fn compact(&mut self) -> io::Result<Vec<Record<LogCommand<M>>>> {
         let data = self.replicated.snapshot()?;
         Ok(self.raft.compact(self.replicated.applied(), data.into()))

@@ -1,4 +1,4 @@
-//! The replicated state, which is the content of snapshots.
+//! The replicated state, which snapshots store in serialized form.
 
 use std::io;
 

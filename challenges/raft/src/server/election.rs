@@ -1,13 +1,11 @@
 //! Leader election: pre-votes, votes and role transitions (§5.2, §5.4.1).
 //!
-//! A server whose election timeout expires first asks whether it could win. This is the *pre-vote*
-//! (dissertation, §9.6). It does not increment the term, so a server that returns from a partition does not
-//! depose a working leader. The server enters the next term and requests votes only after a majority has
-//! granted the pre-vote.
+//! A server whose election timeout expires first asks whether it could win. This is the *pre-vote* (dissertation,
+//! §9.6). A pre-vote does not increment the term, so a server that returns from a partition does not depose a working
+//! leader. The server enters the next term and requests votes only after a majority has granted the pre-vote.
 //!
-//! A candidate whose election timeout passes starts another pre-vote for the next term, but still
-//! counts the votes of the current one. An election therefore succeeds even if messages take longer
-//! than the timeout.
+//! When a candidate's election timeout expires, the candidate starts another pre-vote for the next term, but still
+//! counts votes for the current term. An election therefore succeeds even if messages take longer than the timeout.
 
 use std::collections::BTreeSet;
 
@@ -18,15 +16,15 @@ use super::progress::{Leader, Progress};
 use super::{Raft, Role};
 use crate::message::{Command, Index, Rpc, Term, Voters};
 
-/// The supporters of a candidate.
+/// A candidate's tally of pre-votes and votes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Candidate {
     /// Servers that were asked for a pre-vote since the last election timeout.
     asked_servers: BTreeSet<NodeId>,
     /// Servers that would vote for the candidate in the next term.
     pre_votes: BTreeSet<NodeId>,
-    /// Servers that voted for the candidate in the current term. Empty if it has not requested votes in this
-    /// term since it became a candidate.
+    /// Servers that voted for the candidate in the current term. Empty until the candidate wins a pre-vote and requests
+    /// votes.
     votes: BTreeSet<NodeId>,
 }
 
@@ -80,9 +78,9 @@ impl<C: Command> Raft<C> {
         self.inform_removed(from);
     }
 
-    /// Counts a pre-vote. If the reply contains a configuration, the candidate also asks the voters in it.
-    /// This lets a server that missed its own removal reach the leader, which then [informs](Self::inform_removed)
-    /// it of the removal.
+    /// Counts a pre-vote. If the reply contains a configuration, the candidate also requests pre-votes from that
+    /// configuration's voters. A server that missed its own removal can thus reach the leader, and is then
+    /// [notified](Self::inform_removed) of the removal.
     pub(super) fn pre_vote_reply(&mut self, from: &NodeId, granted: bool, voters: Option<Voters>) {
         self.ask_for_pre_votes(voters.as_deref().unwrap_or_default());
         if let (Role::Candidate(candidate), true) = (&mut self.role, granted) {
@@ -139,10 +137,10 @@ impl<C: Command> Raft<C> {
         self.send(from, Rpc::RequestVoteReply { vote_granted });
     }
 
-    /// Counts a vote, unless this server has not requested votes since it became a candidate. A leader that
-    /// resigned or restarted may receive late duplicates of the votes that elected it. These must not reelect
-    /// it in the same term, because it would then mistake late replies to its old heartbeats for
-    /// confirmations of new reads.
+    /// Counts a vote, unless this server has not requested votes since it became a candidate. A leader that resigned or
+    /// restarted may receive late duplicates of the votes that elected it. Those duplicates must not reelect the server
+    /// in the same term, because the server would then mistake late replies to its old heartbeats for confirmations of
+    /// new reads.
     pub(super) fn request_vote_reply(&mut self, from: &NodeId, vote_granted: bool) {
         match &mut self.role {
             Role::Candidate(candidate) if vote_granted && candidate.votes.contains(&self.id) => {
@@ -163,8 +161,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns whether a log is at least as up-to-date as this server's: the log with the later last
-    /// term is more up-to-date; with equal terms, the longer one (§5.4.1).
+    /// Returns whether a log is at least as up-to-date as this server's: logs are compared by the term of their last
+    /// entry, and then by length (§5.4.1).
     fn is_up_to_date(&self, last_log_index: Index, last_log_term: Term) -> bool {
         (last_log_term, last_log_index) >= (self.log().last_term(), self.log().last_index())
     }
@@ -194,8 +192,8 @@ impl<C: Command> Raft<C> {
         self.incoming = None;
     }
 
-    /// Follows the sender of an AppendEntries or InstallSnapshot request of the current term, which
-    /// is the leader of that term (Figure 2, candidates rule 3).
+    /// Becomes a follower of `leader`, which has sent an AppendEntries or InstallSnapshot request in the current term
+    /// (Figure 2, candidates rule 3).
     pub(super) fn follow(&mut self, leader: &NodeId) {
         assert!(
             !self.is_leader(),

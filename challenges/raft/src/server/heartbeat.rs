@@ -6,7 +6,7 @@
 //! acknowledged or that a snapshot includes. The reply acknowledges only entries that are already durable.
 //! Neither message is sent until the current term is durable.
 //!
-//! A leader whose disk hangs cannot commit anything, so it must be replaced. It stops sending heartbeats
+//! A leader whose disk hangs cannot commit anything, so it must be replaced. Such a leader stops sending heartbeats
 //! after [`slow_write_limit`](super::Config::slow_write_limit).
 
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::message::{Appended, Command, Index, Packet, Rpc, Term};
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct DurableState {
     term: Term,
-    /// The index up to which the durable log matches the log of the leader of `term`. This holds for the
+    /// The index up to which the durable log matches the log of the leader of `term`. The logs keep matching for the
     /// whole term, because a leader only appends to its log.
     matched: Index,
 }

@@ -1,23 +1,22 @@
-//! Cluster membership changes. Section numbers in this file refer to chapter 4 of the dissertation.
+//! Cluster membership changes. Section numbers in this file refer to chapter 4 of Ongaro's dissertation.
 //!
 //! A configuration is a log entry. It takes effect on a server as soon as the server stores it, even before
 //! it is committed. Consecutive configurations differ by a single server, so their majorities always overlap
 //! (§4.1). Three rules keep changes safe:
 //!
-//! - A leader appends a configuration only after the previous one is committed, and after it has
-//!   committed an entry of its own term. Without the second condition, two leaders could each change the same
-//!   configuration in a different way (Ongaro, "Bug in single-server membership changes", raft-dev,
-//!   July 2015).
-//! - A server handles requests from any sender, because it may be needed in a configuration that it has not received
-//!   yet. Only replies from voters are counted.
-//! - A server that is not a voter starts no elections, unless its own removal is still uncommitted. The other servers
-//!   may then be unable to elect a leader without it (§4.2.2).
+//! - A leader appends a configuration only after the previous one is committed, and after the leader has committed an
+//!   entry of its own term. Without the second condition, two leaders could each change the same configuration in a
+//!   different way (Ongaro, "Bug in single-server membership changes", raft-dev, July 2015).
+//! - A server handles requests from any sender, because the server may be a voter in a configuration that it has not
+//!   received yet. Only replies from voters are counted.
+//! - A server that is not a voter starts no elections, unless its own removal is still uncommitted. Until the removal
+//!   is committed, the other servers may be unable to elect a leader without that server (§4.2.2).
 //!
-//! A new server first catches up as a *learner*, which stores the log and does not vote (§4.2.1). A leader
-//! that removes itself keeps leading until the removal is committed (§4.2.2). A removed server cannot disrupt
-//! the others, because they deny its pre-vote while they have a leader (§4.2.3). The leader sends a removed
-//! server the log up to its removal, even if that server starts a pre-vote much later. If the removed server
-//! does not know the leader, it finds the leader through the configuration in the pre-vote replies.
+//! A new server first catches up as a *learner*, which stores the log and does not vote (§4.2.1). A leader that removes
+//! itself keeps leading until the removal is committed (§4.2.2). A removed server cannot disrupt the others, because
+//! servers that have a leader deny pre-votes (§4.2.3). The leader sends a removed server the log up to its removal,
+//! even if that server starts a pre-vote much later. If the removed server does not know the leader, it finds the
+//! leader through the configuration in the pre-vote replies.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -44,8 +43,8 @@ pub enum ChangeRefused {
 
 /// Membership changes on the leader.
 impl<C: Command> Raft<C> {
-    /// Starts replicating the log to a non-voting server, which replaces any previous learner. The learner is
-    /// dropped when this server stops leading.
+    /// Starts replicating the log to `id` as a learner (a non-voting server), and drops any previous learner. The
+    /// learner is dropped when this server stops leading.
     ///
     /// # Errors
     ///
@@ -87,8 +86,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns whether the learner has caught up, which means that its last round of replication took less
-    /// than an election timeout. As a voter, it would then not delay commits for long (§4.2.1).
+    /// Returns whether the learner has caught up, which means that its last round of replication took less than an
+    /// election timeout. Such a learner can become a voter without delaying commits for long (§4.2.1).
     pub fn is_learner_caught_up(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -162,12 +161,12 @@ impl<C: Command> Raft<C> {
 
 /// The current configuration.
 impl<C: Command> Raft<C> {
-    /// Returns the servers that vote.
+    /// Returns the voters of the current configuration.
     pub fn voters(&self) -> &Voters {
         &self.voters
     }
 
-    /// Returns whether a server votes.
+    /// Returns whether `id` is a voter.
     pub fn is_voter(&self, id: &NodeId) -> bool {
         self.voters.contains(id)
     }
@@ -230,7 +229,7 @@ impl<C: Command> Raft<C> {
     }
 }
 
-/// Servers that receive the log and do not vote.
+/// Replication to non-voters: the learner and removed servers.
 impl<C: Command> Raft<C> {
     /// Starts another catch-up round once the learner has all entries that existed at the start of the previous round.
     pub(super) fn record_learner_progress(&mut self, from: &NodeId) {
@@ -257,8 +256,8 @@ impl<C: Command> Raft<C> {
             return;
         }
         if let Role::Leader(leader) = &mut self.role {
-            // The removed server's log may also hold a configuration that was never committed. The leader's
-            // entry of the current term overwrites it.
+            // The removed server's log may also hold a configuration that was never committed. Replicating up to
+            // `last_index` overwrites such a configuration with the leader's entries.
             let progress = || Progress {
                 removal_index: last_index,
                 ..Progress::new(last_index + 1, now)
@@ -267,7 +266,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the servers that receive the log and do not vote.
+    /// Returns the followers that are not voters.
     pub(super) fn nonvoters(&self) -> Vec<NodeId> {
         match &self.role {
             Role::Leader(leader) if leader.followers.len() > self.peers.len() => {

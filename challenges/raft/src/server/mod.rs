@@ -1,14 +1,14 @@
 //! The algorithm, without disk, network or clock: Figure 2 of the paper as a state machine.
 //!
-//! The inputs are [`step`](Raft::step) for messages, [`tick`](Raft::tick) for time, and
-//! [`propose`](Raft::propose), [`forward`](Raft::forward) and [`read`](Raft::read) for client requests.
-//! [`output`](Raft::output) returns the resulting actions. The driver must follow one rule: **the records of
-//! an output are on disk before anything else in it takes effect, and before the next output is taken.** A
-//! server therefore never sends an entry or a vote that it could forget in a crash.
+//! The inputs are [`step`](Raft::step) for messages, [`tick`](Raft::tick) for time, and [`propose`](Raft::propose),
+//! [`forward`](Raft::forward) and [`read`](Raft::read) for client requests. [`output`](Raft::output) returns the
+//! resulting actions. The *driver*, the code that performs the server's I/O, must follow one rule: **the records of an
+//! output are on disk before anything else in that output takes effect, and before the next output is taken.** A server
+//! therefore never sends an entry or a vote that it could forget in a crash.
 //!
-//! This file holds the state and the driver's interface. The rules are split by topic:
+//! This file holds the state and the driver's interface. Raft's rules are in submodules, by topic:
 //!
-//! | file | topic |
+//! | module | topic |
 //! |---|---|
 //! | `step` | message dispatch by term and type (§5.1) |
 //! | `election` | pre-votes, votes and stepping down (§5.2, §5.4.1) |
@@ -19,7 +19,7 @@
 //! | `reads` | reads without log entries (§8) |
 //! | `membership` | membership changes (dissertation, chapter 4) |
 //! | `quiet` | suspending the timers of an idle group |
-//! | `participant` | the interface to the admission of servers with empty disks |
+//! | `participant` | the interface to module `admission`, which handles lost disks |
 //! | `state` | the state reported for visualization |
 
 mod election;
@@ -53,19 +53,19 @@ use crate::log::Log;
 use crate::message::{Command, Entry, Index, Packet, ReadId, Rpc, Snapshot, Term, Voters};
 use crate::persistent::{Persistent, Record};
 
-/// Timeouts and sizes of the protocol.
+/// The protocol's timeouts and size limits.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The range from which each server samples its election timeout. A follower that does not hear from a
-    /// leader for that long starts an election. It should be several times the network latency, to avoid
-    /// needless leader changes.
+    /// The range from which each server samples its election timeout. A follower that does not hear from a leader for
+    /// that long starts an election. The timeout should be several times the network latency, to avoid needless leader
+    /// changes.
     pub election_timeout: Range<Duration>,
-    /// The interval between an idle leader's heartbeats, and between retries of an unacknowledged message. It
+    /// The interval between an idle leader's heartbeats, and between retries of an unacknowledged message. The interval
     /// must be well below the election timeout.
     pub heartbeat_interval: Duration,
-    /// Maximum size of the commands in one message, in bytes. A single longer command is still sent.
+    /// Maximum size of the commands in one message, in bytes. A single command that exceeds the limit is still sent.
     pub message_bytes_max: usize,
-    /// Maximum number of entries that a leader sends beyond those that a follower has acknowledged.
+    /// Maximum number of unacknowledged entries in flight to each follower.
     pub pipeline_max: u64,
     /// How long a server keeps sending heartbeats and heartbeat replies during a single disk write. A leader
     /// whose write takes longer is replaced.
@@ -98,7 +98,7 @@ pub struct Output<C> {
     pub messages: Vec<(NodeId, Packet<C>)>,
     /// A snapshot from which to restore the state machine before it applies `committed`.
     pub snapshot: Option<Snapshot>,
-    /// Entries that the state machine applies next, in order.
+    /// Newly committed entries for the state machine to apply, in order.
     pub committed: Vec<Entry<C>>,
     /// Reads that may be served once everything up to the index is applied.
     pub reads: Vec<(ReadId, Index)>,
@@ -116,7 +116,7 @@ impl<C> Default for Output<C> {
     }
 }
 
-/// The error of a server that is not the leader, with the leader if it is known.
+/// The error returned by a server that is not the leader. Contains the leader's ID, if known.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotLeader(pub Option<NodeId>);
 
@@ -151,15 +151,15 @@ pub struct Raft<C> {
     /// Time of the last message from the leader.
     leader_heard_at: Option<Duration>,
     election_deadline: Duration,
-    /// A snapshot of which some chunks have arrived.
+    /// A partially received snapshot.
     incoming: Option<IncomingSnapshot>,
-    /// The index of a snapshot, and the data that the driver has provided for sending it.
+    /// A snapshot's last included index, and the snapshot data that the driver has provided for sending to followers.
     provided_snapshot: Option<(Index, Rc<str>)>,
 
     output: Output<C>,
     /// Messages that may be sent while the last output is being written.
     prompt_outbox: Vec<(NodeId, Packet<C>)>,
-    /// Sender and round of the last AppendEntries request whose reply waits for the next output.
+    /// Sender and round of the last AppendEntries request whose reply is deferred until the next output.
     delayed_reply: Option<(NodeId, u64)>,
     /// Time of the last call of [`output`](Self::output).
     output_at: Duration,
@@ -176,9 +176,9 @@ enum Role {
 }
 
 impl<C: Command> Raft<C> {
-    /// Creates a server from the state on its disk. `first_voters` is the cluster's initial configuration. It
-    /// must have the same order on every server, including servers that join later. `seed` must differ
-    /// between servers.
+    /// Creates a server from the state on its disk. `first_voters` is the cluster's initial configuration. The voters
+    /// must be in the same order on every server, including servers that join later. `seed` must differ between
+    /// servers.
     pub fn new(
         id: NodeId,
         first_voters: &[NodeId],

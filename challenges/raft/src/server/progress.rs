@@ -19,13 +19,13 @@ pub(super) struct Leader {
     /// Number of the latest round of AppendEntries requests.
     pub(super) round: u64,
     pub(super) reads: VecDeque<PendingRead>,
-    /// The follower that forwarded each uncommitted entry, by index.
+    /// Maps the index of each forwarded, uncommitted entry to the follower that forwarded it.
     pub(super) forwarded: BTreeMap<Index, NodeId>,
     /// Time of the last heartbeats that were sent during a write.
     pub(super) heartbeat_at: Duration,
 }
 
-/// A server that catches up before it becomes a voter.
+/// A non-voting server that is catching up in order to become a voter.
 #[derive(Debug)]
 pub(super) struct Learner {
     pub(super) id: NodeId,
@@ -43,7 +43,8 @@ pub(super) struct Progress {
     pub(super) next_index: Index,
     /// Index of the highest log entry known to be replicated.
     pub(super) match_index: Index,
-    /// True while the leader searches for the index where the logs agree, one message at a time.
+    /// True while the leader is searching for the last index at which the logs match. The leader then sends one request
+    /// at a time.
     pub(super) probing: bool,
     /// The last included index of the snapshot being sent, and the number of bytes that the follower has received.
     pub(super) transfer: (Index, usize),
@@ -63,8 +64,8 @@ pub(super) struct Progress {
 }
 
 impl Leader {
-    /// Creates the state of a new leader. `next_index` is the index after its last entry. Each follower is treated
-    /// as if it had last replied at `last_heard_at`.
+    /// Creates the state of a new leader. `next_index` is the index after the leader's last entry. Each follower is
+    /// treated as if it had last replied at `last_heard_at`.
     pub(super) fn new(peers: &[NodeId], next_index: Index, last_heard_at: Duration) -> Self {
         let follower = |peer: &NodeId| (peer.clone(), Progress::new(next_index, last_heard_at));
         Self {

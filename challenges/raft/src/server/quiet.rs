@@ -1,10 +1,10 @@
 //! Lets idle Raft groups suspend their timers.
 //!
-//! A driver that runs many groups may stop calling [tick](Raft::tick) and [output](Raft::output) for a group
-//! while all its servers are [quiet](Raft::is_quiet). Such a group sends no heartbeats and holds no
-//! elections. This affects only timers, so it cannot violate safety. Before the driver ticks a server again, it
-//! [resumes](Raft::resume) the server, so that the elapsed time triggers neither an election nor the leader's
-//! resignation.
+//! A driver that runs many groups may stop calling [`tick`](Raft::tick) and [`output`](Raft::output) for a group while
+//! all servers in the group are [quiet](Raft::is_quiet), that is, idle and in sync. Such a group sends no heartbeats
+//! and holds no elections. Suspension affects only timers, so it cannot violate safety. Before the driver ticks a
+//! server again, the driver must [resume](Raft::resume) the server, so that the elapsed time triggers neither an
+//! election nor the leader's resignation.
 
 use std::time::Duration;
 

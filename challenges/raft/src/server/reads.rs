@@ -1,14 +1,14 @@
 //! Linearizable reads without log entries: the read index (§8; dissertation, §6.4).
 //!
-//! A leader may serve a read from its state machine under two conditions. First, it was still the leader
-//! *after* the read arrived. Second, it has applied everything that was committed before the read. The first
-//! condition holds once a majority has replied to a *round* of AppendEntries requests, and one round confirms
-//! all reads that arrived before it. For the second condition, the leader records a log index and waits until
-//! it is applied.
+//! A leader may serve a read from its state machine under two conditions. First, the server was still the leader
+//! *after* the read arrived. Second, the server has applied everything that was committed before the read. The first
+//! condition holds once a majority has replied to a *round* of AppendEntries requests, and one round confirms all reads
+//! that arrived before it. For the second condition, the leader records a log index and waits until the log is applied
+//! up to that index.
 //!
-//! The paper records `commit_index`. This implementation records the index of the last entry, because in a
-//! small cluster a follower may learn of a commit before the leader does (see `commit_with_leader`). Waiting
-//! for that entry costs no extra messages, since it is already being replicated.
+//! The paper records `commit_index`. This implementation records the index of the last entry, because in a small
+//! cluster a follower may learn of a commit before the leader does (see `commit_with_leader`). Waiting for that entry
+//! costs no extra messages, since the entry is already being replicated.
 //!
 //! A follower requests the index from its leader and reads from its own state machine. The request also confirms
 //! the leader's authority, because the follower had seen no later term when it sent the request. In a cluster of
@@ -22,7 +22,7 @@ use glomers::NodeId;
 use super::{NotLeader, Raft, Role};
 use crate::message::{Command, Index, ReadId, Rpc};
 
-/// A read that waits at the leader for confirmation.
+/// A read that is waiting at the leader until a majority confirms the leadership.
 #[derive(Debug)]
 pub(super) struct PendingRead {
     id: ReadId,
@@ -35,9 +35,9 @@ pub(super) struct PendingRead {
 }
 
 impl<C: Command> Raft<C> {
-    /// Requests the read index: the index up to which the log must be applied before a read is served. The
-    /// result appears in [`Output::reads`](super::Output::reads). It may never appear if the leader changes
-    /// or a message is lost.
+    /// Requests the read index: the index up to which the log must be applied before a read is served. The result
+    /// appears in [`Output::reads`](super::Output::reads). The result may never appear if the leader changes or a
+    /// message is lost.
     ///
     /// # Errors
     ///
@@ -76,8 +76,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Begins a round for reads that arrived since the last one, unless the leader and the requesting follower are
-    /// already a majority.
+    /// Begins a confirmation round for reads that arrived since the previous round, unless the leader and the
+    /// requesting follower are already a majority.
     pub(super) fn begin_round_for_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
         let (majority, leader_votes) = (self.majority(), usize::from(self.is_member()));

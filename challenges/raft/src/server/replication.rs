@@ -29,7 +29,7 @@ impl<C: Command> Raft<C> {
         Ok(self.append(Some(command)))
     }
 
-    /// Forwards commands of this server's clients to its leader. They may be lost on the way.
+    /// Forwards client commands to the leader. The commands may be lost in transit.
     pub fn forward(&mut self, commands: Vec<C>) {
         if let Some(leader) = self.leader_id.clone().filter(|leader| *leader != self.id) {
             self.send(&leader, Rpc::Propose { commands });
@@ -72,7 +72,7 @@ impl<C: Command> Raft<C> {
 
 /// Sending entries from the leader.
 impl<C: Command> Raft<C> {
-    /// Sends each follower what it lacks (leaders rule 3), or a heartbeat if that is due (rule 1).
+    /// Sends each follower its missing entries (Figure 2, leaders rule 3), or a heartbeat if one is due (rule 1).
     pub(super) fn replicate(&mut self) {
         self.begin_round_for_reads();
         for peer in self.peers.clone() {
@@ -140,8 +140,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Sends one AppendEntries request, with entries from `next_index` on if `with_entries`. Returns
-    /// the number of entries.
+    /// Sends one AppendEntries request, which carries entries starting at `next_index` if `with_entries` is true.
+    /// Returns the number of entries sent.
     pub(super) fn send_entries(
         &mut self,
         peer: &NodeId,
@@ -184,8 +184,8 @@ impl<C: Command> Raft<C> {
         }
         let last_new_entry = prev_log_index + entries.len() as Index;
         for entry in entries {
-            // 3. A conflicting entry is removed with all that follow it. An entry that is already
-            //    present is kept, as are later entries, because this message may have been reordered.
+            // 3. A conflicting entry is removed, along with all later entries. An entry that is already present is
+            //    kept, as are later entries, because this message may have been reordered.
             // 4. A missing entry is appended.
             let is_present = entry.index <= self.log().last_included_index()
                 || self.log().term_at(entry.index) == Some(entry.term);
@@ -208,17 +208,16 @@ impl<C: Command> Raft<C> {
         Appended::Matched(matched)
     }
 
-    /// Commits the entries that both the leader and this follower have, if the two form a majority (in a
-    /// cluster of two or three). The leader persisted each entry before sending it, and this follower is
-    /// storing it now. An entry of the current term therefore *is* committed, whether or not the leader knows
-    /// it yet (§5.3, §5.4.2). The follower can then reply to its client without another message from the
-    /// leader.
+    /// Commits the entries that both the leader and this follower have, if the two form a majority (in a cluster of two
+    /// or three). The leader persisted each entry before sending it, and this follower is storing it now. An entry of
+    /// the current term therefore *is* committed, whether or not the leader has learned of the commit yet (§5.3,
+    /// §5.4.2). The follower can then reply to its client without another message from the leader.
     ///
-    /// This relies on `matched` and not on the length of the log. `matched` counts only what messages of the
-    /// current term have proved, and the leader's log only grows during a term.
+    /// This method relies on `matched`, not on the length of the log. `matched` advances only on messages of the
+    /// current term, and the leader's log only grows during a term.
     ///
-    /// As a consequence, the leader's own `commit_index` may lag behind what a follower's client has seen.
-    /// [`reads`](super::reads) takes this into account.
+    /// As a consequence, the leader's own `commit_index` may lag behind what a follower's client has seen. Module
+    /// [`reads`](super::reads) takes this lag into account.
     fn commit_with_leader(&mut self) {
         let leader_id = self.leader_id.as_ref();
         if leader_id.is_some_and(|leader| self.are_majority(leader, &self.id))
@@ -274,8 +273,8 @@ impl<C: Command> Raft<C> {
         let Some(follower) = leader.followers.get_mut(from) else {
             return;
         };
-        // A follower that rejects the last entry it acknowledged may have lost its disk, so reset its
-        // `match_index`. This is also safe if the rejection is merely late.
+        // If a follower reports a conflict at its last acknowledged entry, the follower may have lost its disk, so
+        // reset `match_index`. The reset is also safe if the rejection is merely late.
         if prev_log_index == follower.match_index && prev_log_index + 1 == follower.next_index {
             follower.match_index = 0;
         }
@@ -292,8 +291,8 @@ impl<C: Command> Raft<C> {
         follower.sent_at = None;
     }
 
-    /// Advances the commit index (Figure 2, leaders rule 4). An entry **of the current term** that a majority has
-    /// stored is committed, and with it all entries before it. Entries of earlier terms are never committed by
+    /// Advances the commit index (Figure 2, leaders rule 4). Once a majority has stored an entry **of the current
+    /// term**, that entry and all earlier entries are committed. Entries of earlier terms are never committed by
     /// counting replicas (Figure 8).
     fn advance_commit_index(&mut self) {
         let Role::Leader(leader) = &self.role else {

@@ -15,7 +15,7 @@ use crate::persistent::Record;
 /// 5,000 writes per second.
 const MAX_KEPT_ENTRIES: usize = 250_000;
 
-/// A snapshot of which some chunks have arrived.
+/// A partially received snapshot.
 #[derive(Debug)]
 pub(super) struct IncomingSnapshot {
     last_included: (Index, Term),
@@ -23,13 +23,13 @@ pub(super) struct IncomingSnapshot {
 }
 
 impl<C: Command> Raft<C> {
-    /// Replaces all entries up to `last_included_index` with a snapshot of the state machine. The driver
-    /// calls this when the log has become long, between two outputs.
+    /// Replaces all entries up to `last_included_index` with a snapshot of the state machine. The driver calls this
+    /// between two outputs, once the log has grown too large.
     ///
-    /// Returns the whole persistent state, which must replace the contents of the disk before the next output
-    /// is taken. That state includes any records that have not been output yet. They are removed from the next
-    /// output, so that nothing is written twice. An existing snapshot at the same index is replaced, because the
-    /// new data may refer to different local files ([`Config::local_snapshots`](super::Config)).
+    /// Returns the whole persistent state, which must replace the contents of the disk before the next output is taken.
+    /// That state includes any records that have not been output yet. Those records are removed from the next output,
+    /// so that nothing is written twice. An existing snapshot at the same index is replaced, because the new data may
+    /// refer to different local files ([`Config::local_snapshots`](super::Config)).
     ///
     /// # Panics
     ///
@@ -53,8 +53,8 @@ impl<C: Command> Raft<C> {
         self.persistent.records()
     }
 
-    /// Returns the snapshot that a follower is waiting for, if it is [local](super::Config::local_snapshots)
-    /// and the driver has not provided its data yet.
+    /// Returns the current snapshot if the driver must provide its data. That is the case if the snapshot is
+    /// [local](super::Config::local_snapshots), a follower is waiting for it, and the data has not been provided yet.
     pub fn snapshot_to_provide(&self) -> Option<&Snapshot> {
         let snapshot = self.persistent.snapshot.as_ref()?;
         let is_wanted = self.config.local_snapshots && self.is_sending_snapshot();
@@ -102,7 +102,7 @@ impl<C: Command> Raft<C> {
         self.log().entries().len() < MAX_KEPT_ENTRIES && leader.followers.values().any(is_lagging)
     }
 
-    /// Drops the data that the driver has provided once no follower waits for it.
+    /// Drops the provided snapshot data if no follower is waiting for it anymore.
     pub(super) fn drop_unused_data(&mut self) {
         if self.provided_snapshot.is_some() && !self.is_sending_snapshot() {
             self.provided_snapshot = None;
@@ -234,7 +234,7 @@ impl<C: Command> Raft<C> {
     }
 }
 
-/// Returns the end of a chunk of about `bytes_max` bytes that does not split a character.
+/// Returns the end offset of a chunk of about `bytes_max` bytes. The offset is always on a character boundary.
 fn chunk_end(data: &str, offset: usize, bytes_max: usize) -> usize {
     let mut end = (offset + bytes_max.max(4)).min(data.len());
     while !data.is_char_boundary(end) {

@@ -9,7 +9,7 @@ use crate::message::{Command, Entry, Index, Term};
 /// comparing between servers.
 const ENTRIES_MAX: usize = 16;
 
-/// The role of a server, its term, and the end of its log.
+/// A server's role, term and log tail, for visualization.
 #[derive(Debug, Serialize)]
 pub struct ShownState {
     role: &'static str,

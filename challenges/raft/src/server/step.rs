@@ -1,8 +1,8 @@
 //! Dispatches messages by term and type (§5.1; Figure 2, "rules for all servers").
 //!
-//! Raft's central rule is applied before a message is dispatched: a higher term makes the receiver a follower
-//! in that term, and a message with a lower term is rejected. All other files therefore handle only messages
-//! of the current term.
+//! Raft's central rule is applied before a message is dispatched: a higher term makes the receiver a follower in that
+//! term, and a message with a lower term is rejected. The handlers in the other modules therefore see only messages of
+//! the current term.
 
 use std::time::Duration;
 
@@ -79,9 +79,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Refuses a message of an earlier term. The reply carries the current term, from which the
-    /// sender learns that its term is over. Forwarded commands are accepted from any term, because a command is not
-    /// tied to a term.
+    /// Rejects a message from an earlier term. The reply carries the current term, so the sender learns that its own
+    /// term is over. Forwarded commands are accepted from any term, because a command is not tied to a term.
     ///
     /// The sender may have been reelected in the meantime, and would then mistake the rejection for a reply
     /// in its new term. A rejection must therefore not confirm anything.

@@ -1,5 +1,5 @@
-//! Servers with empty disks: the first start of a cluster, and the loss of a disk. `safety.rs` adds random
-//! schedules.
+//! Scripted tests of servers with empty disks, at cluster bootstrap and after a disk loss. `safety.rs` tests disk loss
+//! under random schedules.
 
 use raft::{Config, Note, Rpc};
 
@@ -8,7 +8,7 @@ use crate::cluster::{Cluster, TimedCluster};
 const THREE: &[usize] = &[0, 1, 2];
 const FIVE: &[usize] = &[0, 1, 2, 3, 4];
 
-/// Returns a cluster in which server 0 leads and all have applied `a`.
+/// Returns a cluster in which server 0 is the leader and every server has applied command `a`.
 fn started_cluster(all: &[usize]) -> TimedCluster {
     let mut sim = TimedCluster::new(all.len(), Config::default());
     sim.run(300, all);
@@ -99,7 +99,7 @@ fn replaced_server_waits_for_the_only_other_holder_of_a_committed_entry() {
     sim.assert_applied(THREE, &["a", "b"]);
 }
 
-/// The leader fails after it has admitted the server, but before the server has received any entry.
+/// The leader fails after server 1 has been admitted with a new disk, but before server 1 has received any entry.
 #[test]
 fn admitted_server_elects_no_candidate_that_lacks_its_lost_entries() {
     let mut sim = started_cluster(THREE);
@@ -111,7 +111,7 @@ fn admitted_server_elects_no_candidate_that_lacks_its_lost_entries() {
         _ => true,
     });
     assert!(sim.is_admitted(1));
-    // The floor has to survive a restart.
+    // The limits on the server's votes must survive a restart.
     sim.cluster.crash(1, true);
     sim.cluster.start(1);
     sim.run(5000, &[1, 2]);

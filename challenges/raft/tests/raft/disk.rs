@@ -1,4 +1,4 @@
-//! The write-ahead log on disks with torn writes, damage, and power loss.
+//! Tests of the write-ahead log under torn writes, corruption and power loss.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -48,7 +48,7 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     runtime.block_on(future)
 }
 
-/// Writes a term and entries 1 to 3 to a disk, one frame each.
+/// Writes a vote and then entries 1, 2 and 3, each in its own frame.
 fn write_log(disks: &Disks) {
     let mut rng = ChaCha8Rng::seed_from_u64(0);
     let mut wal = recover(disks.open("n1", &mut rng))
@@ -255,7 +255,7 @@ fn real_file_keeps_records_and_is_replaced_atomically() {
     });
 }
 
-/// Returns the offsets of all frames. It searches for the magic bytes, which occur nowhere else in these tests.
+/// Returns the offsets of all frames by searching for the magic bytes, which occur nowhere else in these tests.
 fn frame_starts(bytes: &[u8]) -> Vec<usize> {
     let starts = bytes.windows(4).enumerate();
     starts

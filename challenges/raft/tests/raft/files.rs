@@ -18,7 +18,7 @@ impl Dir {
         Self(tempfile::tempdir().expect("a temporary directory"))
     }
 
-    /// Creates a log that consists of a snapshot with the record 2.
+    /// Creates a log that has been rewritten, as for a snapshot, and contains only the record `2`.
     fn with_snapshot() -> Self {
         let dir = Self::new();
         let (mut wal, _) = dir.recover().expect("a new directory");
@@ -79,8 +79,8 @@ fn damaged_snapshot_is_refused_without_a_synced_length() {
     assert!(!dir.path("raft.synced").exists());
 }
 
-/// A power loss before a sync returns leaves the earlier synced length, and any prefix of the frame, possibly
-/// followed by zeros.
+/// If the power fails during a sync, `raft.synced` keeps its old value. The log may then end with any prefix of the
+/// frame, possibly followed by zeros.
 #[test]
 fn frame_that_was_never_synced_is_dropped() {
     for (dir, synced_records) in [(Dir::new(), vec![]), (Dir::with_snapshot(), vec![2])] {

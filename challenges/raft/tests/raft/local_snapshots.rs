@@ -1,4 +1,4 @@
-//! Tests of snapshots that refer to local files. The driver must provide their data before they can be sent.
+//! Tests of snapshots that refer to local files. Before such a snapshot can be sent, the driver must provide its data.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use raft::Config;
 /// Time between two ticks. Less than a heartbeat interval.
 const TICK: Duration = Duration::from_millis(50);
 
-/// Returns three servers whose snapshots are local and travel in chunks of a few bytes.
+/// Returns a three-server cluster that uses local snapshots and sends them in chunks of a few bytes.
 fn cluster() -> Cluster {
     let config = Config {
         message_bytes_max: 8,
@@ -18,7 +18,7 @@ fn cluster() -> Cluster {
     Cluster::new(3, 3, config, 1)
 }
 
-/// Ticks all servers for a time and delivers all messages.
+/// Ticks all servers until `time` has elapsed, and delivers all messages.
 fn run(cluster: &mut Cluster, time: Duration) {
     for _ in 0..time.as_millis() / TICK.as_millis() {
         for i in 0..3 {
@@ -43,8 +43,8 @@ fn leader(cluster: &Cluster) -> usize {
     (0..3).find(is_leading).expect("there is a leader")
 }
 
-/// Returns a cluster in which a server is down and lacks entries that the leader has replaced by a
-/// snapshot. Also returns the leader and that server.
+/// Returns a cluster, the index of its leader, and the index of a crashed follower. The leader has compacted the
+/// entries that the follower is missing.
 fn with_outdated_server() -> (Cluster, usize, usize) {
     let mut cluster = cluster();
     run(&mut cluster, Duration::from_secs(2));

@@ -1,4 +1,4 @@
-//! The specification of Raft: the paper's properties and scenarios, the disk, and the replica.
+//! Tests of the `raft` crate: the paper's safety properties and scenarios, storage, and `Replica`.
 
 mod admission;
 mod cluster;

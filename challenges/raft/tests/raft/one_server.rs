@@ -41,7 +41,8 @@ impl Server {
         server
     }
 
-    /// Creates a server that has just been elected in term 2. It has sent its first entry and received no reply.
+    /// Creates a server that has just been elected in term 2. The server has sent its first entry and received no
+    /// reply.
     fn leader(earlier_entries: Index) -> Self {
         let mut server = Self::follower(earlier_entries);
         server.advance_clock(server.raft.deadline());
@@ -66,7 +67,7 @@ impl Server {
         self.raft.step(self.now, &from.into(), Packet { term, rpc });
     }
 
-    /// Returns the messages that may be sent once the current write has taken this long.
+    /// Returns the messages that may be sent when the current write has been running for `elapsed`.
     fn sent_during_write(&mut self, elapsed: Duration) -> Vec<Rpc<Op>> {
         let messages = self.raft.prompt_messages(self.now + elapsed);
         messages.into_iter().map(|(_, packet)| packet.rpc).collect()
@@ -82,7 +83,7 @@ fn entry(index: Index) -> Entry<Op> {
     }
 }
 
-/// Creates a request whose preceding entry, if any, is of term 1.
+/// Creates an AppendEntries request whose preceding entry, if any, is from term 1.
 fn append(prev_log_index: Index, entries: Vec<Entry<Op>>) -> Rpc<Op> {
     Rpc::AppendEntries {
         prev_log_index,

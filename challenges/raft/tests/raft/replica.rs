@@ -1,4 +1,4 @@
-//! A replica on the node runtime, with a disk that fails.
+//! Tests a `Replica` on the node runtime when its disk fails.
 
 use std::cell::Cell;
 use std::io;
@@ -11,7 +11,7 @@ use raft::{Disk, Disks, MemoryDisk, Message, Options, Replica, StateMachine, Wri
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
-/// A disk whose syncs fail after a number of successes.
+/// A disk on which `sync` succeeds `syncs_left` times and then fails.
 struct FailingDisk {
     disk: MemoryDisk,
     syncs_left: Rc<Cell<u32>>,
@@ -99,8 +99,8 @@ impl Node for Counter {
     }
 }
 
-/// After a failed sync the contents of the disk are unknown. The node ends with an error, and the
-/// client does not receive a definite answer.
+/// After a failed sync, the contents of the disk are unknown. The node exits with an error, and the client does not
+/// receive a definite answer.
 #[test]
 fn node_whose_disk_fails_ends_with_an_error() {
     let mut runtime = tokio::runtime::Builder::new_current_thread();

@@ -1,6 +1,6 @@
-//! The five properties of the paper's Figure 3 and the freshness of reads, under random schedules:
-//! lost, duplicated and reordered messages, diverging clocks, slow writes, crashes at any moment,
-//! snapshots, changes of the configuration, and lost disks.
+//! Checks the five safety properties in Figure 3 of the Raft paper, and that no read is stale, under random schedules.
+//! The schedules include lost, duplicated and reordered messages, diverging clocks, slow writes, crashes at any moment,
+//! snapshots, configuration changes, and lost disks.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use raft::{Config, Raft};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// Number of steps of each schedule.
+/// The number of steps in each schedule.
 const STEPS: usize = 3_000;
 
 struct Schedule {
@@ -25,7 +25,7 @@ struct Schedule {
     disks: DiskFaults,
 }
 
-/// What a crash may do to a disk.
+/// The effect of a crash on a server's disk.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DiskFaults {
     Survive,
@@ -33,8 +33,8 @@ enum DiskFaults {
     MayBeLost,
 }
 
-/// The probabilities of events. They are sampled for each schedule, because a fixed mix would miss bugs that
-/// need an unusual one.
+/// The probabilities of events. They are sampled for each schedule, because some bugs appear only with an unusual mix
+/// of events.
 struct Weights {
     /// The relative frequency of each kind of step: delivery, clock tick, command, read, crash, restart or
     /// snapshot, and configuration change.
@@ -44,7 +44,7 @@ struct Weights {
     in_order: f64,
     duplicated: f64,
     lost: f64,
-    /// Probability of a new partition, or the end of one, in each step.
+    /// The probability that a step starts or heals a partition.
     partition: f64,
     /// The probability that a server's output is taken after a step.
     output_taken: f64,
@@ -77,7 +77,7 @@ impl Weights {
     }
 }
 
-/// Counts of the events that occurred. Tests assert on them, so that they cannot pass vacuously.
+/// Event counters. Each test asserts minimum counts, so that the test cannot pass vacuously.
 #[derive(Debug, Default)]
 struct Counts {
     committed: usize,
@@ -94,7 +94,8 @@ struct Counts {
 }
 
 impl Schedule {
-    /// Creates a schedule for `size` servers. If `first_voters` is less than `size`, it includes membership changes.
+    /// Creates a schedule for `size` servers. If `first_voters` is less than `size`, the schedule includes membership
+    /// changes.
     fn new(size: usize, first_voters: usize, disks: DiskFaults, seed: u64) -> Self {
         let config = Config {
             message_bytes_max: 12,
@@ -169,7 +170,7 @@ impl Schedule {
         }
     }
 
-    /// Crashes a server, which loses the records and messages that it has not output yet.
+    /// Crashes a random server. Any records and messages that the server has not output yet are lost.
     fn crash(&mut self) -> usize {
         let i = self.random_server();
         let server = &self.cluster.servers[i];
@@ -275,9 +276,8 @@ impl Schedule {
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
             if is_removal && self.disks == DiskFaults::MayBeLost && raft.voters().len() <= 3 {
-                // Keep at least three voters. If one of only two voters lost its disk, they could not elect a
-                // leader. The empty server would then wait for the most up-to-date log, which might be on a removed
-                // server.
+                // Keep at least three voters. If one of only two voters lost its disk, no leader could be elected. The
+                // empty server would then wait for the most up-to-date log, which might be on a removed server.
             } else if is_removal {
                 let is_removed = raft.remove_voter(&id).is_ok();
                 self.counts.removed_leaders += usize::from(is_removed && i == other);
@@ -287,14 +287,14 @@ impl Schedule {
                     raft.drop_learner();
                 }
             } else {
-                // Adding a voter as a learner fails, which is not an error here.
+                // Ignore the result: the call fails if `id` is already a voter.
                 let _ = raft.add_learner(&id);
             }
         }
         i
     }
 
-    /// Returns the servers that vote in the last configuration that any server has committed.
+    /// Returns the voters of the latest committed configuration.
     fn voters(&self) -> Vec<usize> {
         let latest = self.invariants.configurations.values().next_back();
         match latest {
@@ -303,8 +303,8 @@ impl Schedule {
         }
     }
 
-    /// Restarts all servers and delivers all messages: the cluster must then commit a command, and every
-    /// server must learn whether it votes.
+    /// Restarts all crashed servers and delivers all messages. The cluster must then commit a command, and every server
+    /// must learn whether it is a voter.
     fn recover(&mut self) {
         for i in 0..self.cluster.servers.len() {
             if self.cluster.servers[i].raft.is_none() {

@@ -1,4 +1,5 @@
-//! Raft as transcripts: each file in `transcripts/` is a scenario to be read beside the paper.
+//! Data-driven tests. Each file in `transcripts/` is a scenario and its expected output, meant to be read alongside the
+//! Raft paper.
 //!
 //! `REWRITE=1 cargo test -p raft transcripts` regenerates the transcripts from the current behavior. Review
 //! the diff before committing it.
@@ -14,7 +15,7 @@ use raft::{Appended, Config, Entry, Record, Rpc};
 struct Scenario {
     cluster: Cluster,
     invariants: Invariants,
-    /// Cut links, as receiver and sender.
+    /// The links that drop all messages, as `(receiver, sender)` pairs.
     cut: Vec<(usize, usize)>,
     transcript: String,
 }
@@ -98,8 +99,8 @@ impl Scenario {
         panic!("the cluster does not settle");
     }
 
-    /// Delivers or drops the messages in transit, restricted to a receiver and a sender if they are
-    /// given. With `deliver` and `keep`, copies stay in transit.
+    /// Delivers or drops the messages in transit. The directive's optional `to` and `from` arguments select a receiver
+    /// and a sender. With the `keep` argument, a copy of each message stays in transit.
     fn deliver_or_drop(&mut self, args: &[(String, Vec<String>)], deliver: bool) {
         let server_argument = |end: &str| {
             let arg = args.iter().find(|(name, _)| name == end);
@@ -138,7 +139,7 @@ impl Scenario {
         }
     }
 
-    /// Restarts a server with a log of entries of these terms.
+    /// Restarts a server with a log that has one entry per element of `terms`.
     fn write_log(&mut self, i: usize, current_term: u64, terms: &[u64]) {
         let voted_for = None;
         let mut disk = vec![Record::Term {
@@ -255,14 +256,14 @@ impl Scenario {
         self.cut(i, others.collect());
     }
 
-    /// Cuts the links between a server and others.
+    /// Cuts the links between server `i` and each of `others`, in both directions.
     fn cut(&mut self, i: usize, others: Vec<usize>) {
         for other in others {
             self.cut.extend([(i, other), (other, i)]);
         }
     }
 
-    /// Runs a directive, either on the whole cluster or on each server that it names.
+    /// Runs a directive, either on the whole cluster or on each server named in the directive's arguments.
     fn run(&mut self, case: &mut TestCase) -> String {
         self.transcript.clear();
         let mut args: Vec<(String, Vec<String>)> = case.args.drain().collect();

@@ -1,4 +1,4 @@
-//! Checks of a program's data directory, on real files: damage, missing files, and a second process.
+//! Helpers that test a program's data directory on the real file system: corruption, missing files, and locking.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,7 +15,7 @@ use tempfile::TempDir;
 
 use super::driven::Driven;
 
-/// Virtual time in which a single node elects itself, or answers a request.
+/// Enough virtual time for a single node to elect itself or to answer a request.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 
 /// Creates a program's node from its disk.
@@ -24,7 +24,7 @@ pub type NodeFactory = fn(&Context, FileDisk) -> Result<AnyNode>;
 /// The contents of a node's directory, by file name.
 pub type Files = BTreeMap<String, Vec<u8>>;
 
-/// The data directory of a cluster that consists of `n0`.
+/// The data directory of a cluster whose only node is `n0`.
 pub struct DataDir {
     temp: TempDir,
     make_node: NodeFactory,
@@ -81,9 +81,9 @@ impl DataDir {
         Ok(requests.iter().map(run_request).collect())
     }
 
-    /// Applies each possible single corruption to the directory in turn. Asserts that the node either replies
-    /// to `reads` as it does without corruption, or refuses to start. A refusal must name the directory and
-    /// leave all files unchanged. Returns the replies.
+    /// Applies each possible single corruption to the directory in turn. Asserts that the node either replies to
+    /// `reads` as it does without corruption, or refuses to start. A refusal must name the directory and leave all
+    /// files unchanged. Returns the replies from the uncorrupted directory.
     pub fn assert_damage_loses_nothing(&self, reads: &[Value]) -> Vec<Value> {
         let intact = self.files();
         let expected = self.run_requests(reads).expect("the directory is intact");
@@ -114,8 +114,8 @@ fn files_in(dir: &Path) -> Files {
         .collect()
 }
 
-/// Returns copies of the files in which one file is missing, is cut at any length, or has a bit flipped in any
-/// byte. Each comes with a description.
+/// Returns corrupted copies of a directory's contents, each with a description. In each copy, one file is missing, is
+/// truncated, or has a flipped bit. The copies cover every truncation length and every byte.
 fn damaged_copies(intact: &Files) -> Vec<(String, Files)> {
     let mut copies = Vec::new();
     for (name, bytes) in intact {
@@ -139,8 +139,8 @@ fn damaged_copies(intact: &Files) -> Vec<(String, Files)> {
     copies
 }
 
-/// Asserts that a second process of the program exits with a message if it has the same directory and node id as
-/// the first. Another node may share the directory, and killing the first process releases the lock.
+/// Asserts that a second process with the same data directory and node ID exits with an error message. Also asserts
+/// that a node with another ID can share the data directory, and that killing the first process releases the lock.
 pub fn assert_second_process_exits(program: &str) {
     let temp = tempfile::tempdir().expect("a temporary directory");
     let start = |id| Process::start(program, temp.path(), id);

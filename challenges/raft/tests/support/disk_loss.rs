@@ -1,4 +1,4 @@
-//! Clusters in which every restart loses the node's disk, as it does without a data directory.
+//! Simulations in which a node loses its disk on every restart, as happens when no data directory is configured.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 const TIME_LIMIT: Duration = secs(16);
 
-/// The time from which every request must be served again. All faults end 4 s earlier.
+/// Every request that starts at or after this time must be served. All faults end 4 s earlier.
 const RECOVERED_AT: Duration = secs(14);
 
 /// Creates a program's node from its disk.
@@ -39,8 +39,8 @@ pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(
     });
 }
 
-/// Asserts that a cluster stays correct and recovers if n0 and n1 make progress without n2, and n1 then loses
-/// its disk and can reach only n2.
+/// Asserts that a cluster stays correct and recovers in this scenario: n0 and n1 make progress without n2, and then n1
+/// loses its disk and can reach only n2.
 pub fn assert_survives_loss_in_the_only_quorum<N: IntoNode + 'static>(
     make_node: NodeFactory<N>,
     load: fn() -> Load,

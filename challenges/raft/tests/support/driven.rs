@@ -1,4 +1,4 @@
-//! A node whose messages and clock a test controls.
+//! Runs a single node under a test's control. The test delivers the node's messages and advances its clock.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,13 +10,13 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::LocalSet;
 
-/// A node with its own tokio runtime. Its clock is paused between calls and during writes to a real disk.
+/// A node with its own tokio runtime. The clock is paused between method calls and during writes to a real disk.
 /// Dropping the value kills the node.
 pub struct Driven {
     id: String,
     input: UnboundedSender<Vec<u8>>,
     output: UnboundedReceiver<String>,
-    /// The last state that the node passed to `Context::show`, until it is taken.
+    /// The last state that the node passed to `Context::show`, or `None` if the test has already taken that state.
     state: Rc<RefCell<Option<String>>>,
     tasks: LocalSet,
     runtime: Runtime,
@@ -78,7 +78,7 @@ impl Driven {
         self.deliver(json!({"src": src, "dest": self.id, "body": body}).to_string());
     }
 
-    /// Delivers a line, and lets the node handle it for one millisecond.
+    /// Delivers a line of input, and then runs the node for one millisecond.
     pub fn deliver(&self, line: String) {
         self.input.send(line.into_bytes()).expect("the node runs");
         self.run_for(Duration::from_millis(1));
@@ -101,7 +101,8 @@ impl Driven {
         Some(message["body"].take())
     }
 
-    /// Returns the state of a [watched](glomers::watch_states) node as JSON, if it has changed since the last call.
+    /// Returns the state of a [watched](glomers::watch_states) node as JSON, if the state has changed since the last
+    /// call.
     #[allow(dead_code, reason = "only tests of invariants watch nodes")]
     pub fn new_state(&self) -> Option<String> {
         self.state.take()

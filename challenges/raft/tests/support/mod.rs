@@ -1,4 +1,5 @@
-//! Test code for the programs that store data through `raft`. Their test targets include this module by its path.
+//! Test helpers for the programs that store data with the `raft` crate. Their test targets include this module with
+//! `#[path]`.
 
 pub mod data_dir;
 pub mod disk_loss;

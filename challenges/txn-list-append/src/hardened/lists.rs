@@ -1,4 +1,4 @@
-//! The database: lists by key, and the execution of transactions.
+//! The state machine: a map from keys to lists, on which transactions are executed.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ pub struct MicroOp(pub Function, pub ExactJson, pub ExactJson);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Function {
-    /// Reads a list; `null` if nothing was appended to it.
+    /// Reads a list. The result is `null` if nothing has been appended to the list.
     R,
     /// Appends an element to a list.
     Append,
@@ -28,7 +28,7 @@ pub(crate) fn is_read_only(txn: &[MicroOp]) -> bool {
     txn.iter().all(|MicroOp(f, ..)| *f == Function::R)
 }
 
-/// All lists, by the JSON text of their keys, so that `1` and `"1"` differ.
+/// All lists, by key. Keys are stored as JSON text, so that `1` and `"1"` differ.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Lists(BTreeMap<String, Vec<ExactJson>>);
 
@@ -67,7 +67,7 @@ impl StateMachine for Lists {
         txn.iter().map(|op| self.execute(op)).collect()
     }
 
-    /// Summarizes the transaction's appends. For example, `7+3` appends element 3 to list 7.
+    /// Summarizes the transaction's appends. For example, `7+3` means that element 3 is appended to list 7.
     fn describe(txn: &Transaction) -> String {
         let appends = txn
             .iter()

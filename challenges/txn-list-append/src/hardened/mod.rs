@@ -1,4 +1,4 @@
-//! Step 4, the solution: a replicated log of transactions.
+//! Step 4, the final solution: a replicated log of transactions.
 //!
 //! The [`raft`] crate replicates the log, as in the lin-kv lesson. Each transaction fits in one log entry, so this
 //! file only decides which transactions need an entry.
@@ -20,7 +20,7 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_500);
 pub enum Request {
     /// Executes a transaction.
     Txn {
-        /// Its micro-operations; the values of reads are `null`.
+        /// The transaction's micro-operations. Each read has `null` as its value.
         txn: Transaction,
     },
     /// A message between replicas.
@@ -47,7 +47,7 @@ impl Node for OnLog {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let txn = match request {
-            // A read-only transaction needs no entry, only a read index.
+            // A read-only transaction needs no log entry, only a read index.
             Request::Txn { txn } if lists::is_read_only(&txn) => {
                 self.0.read(|lists| lists.view(&txn)).await?
             }

@@ -1,4 +1,4 @@
-//! The requests of clients, and the node of the first two steps.
+//! Client requests and replies, and the node type shared by the lesson's first two steps.
 
 use glomers::prelude::*;
 
@@ -10,7 +10,7 @@ use crate::hardened::lists::Transaction;
 pub enum Request {
     /// Executes a transaction.
     Txn {
-        /// Its micro-operations; the values of reads are `null`.
+        /// The transaction's micro-operations. Each read has `null` as its value.
         txn: Transaction,
     },
 }
@@ -26,7 +26,7 @@ pub enum Reply {
     },
 }
 
-/// A way to store the lists and commit transactions.
+/// One lesson step's strategy for storing the lists and committing transactions.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"

@@ -1,4 +1,5 @@
-//! Step 2: optimistic concurrency control. All lists are under one key, which is replaced by compare-and-set.
+//! Step 2: optimistic concurrency control. All lists are stored under one key in lin-kv, and that key is updated with
+//! compare-and-set.
 //!
 //! Each transaction transfers the whole database, and any two concurrent writers conflict.
 
@@ -8,7 +9,7 @@ use raft::StateMachine;
 use crate::hardened::lists::{Lists, Transaction};
 use crate::steps::node::Step;
 
-/// Executes a transaction on a copy of the database, which then replaces the database.
+/// Executes a transaction on a copy of the whole database, and then writes the copy back.
 pub struct Whole;
 
 impl Step for Whole {

@@ -1,4 +1,5 @@
-//! Runs the solution and the steps of the lesson against the adversary.
+//! Runs the solution and the steps of the lesson against the adversary, a nemesis that watches the run and attacks the
+//! node in charge.
 
 use txn_list_append::Strategy;
 

@@ -12,7 +12,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options)
 }
 
-/// The log in the fixture directory appends 10 to list 1.
+/// The log in the fixture directory contains a transaction that appends element 10 to list 1.
 #[test]
 fn damage_loses_no_append_of_this_or_an_earlier_release() {
     let dir = DataDir::from_earlier_release(node);

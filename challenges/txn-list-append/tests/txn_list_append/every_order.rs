@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule of a few events in a small cluster.
+//! Exhaustive search: explores every ordering of a few events in a small cluster.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -6,7 +6,8 @@ use eddy_bench::workload;
 
 use crate::root_pointer_node;
 
-/// Clients send transactions to a cluster of three nodes, which compete to swap one root in lin-kv.
+/// Clients send transactions to a cluster of three nodes, which race to compare-and-set the database's root pointer in
+/// lin-kv.
 #[test]
 fn transactions_are_strictly_serializable_in_every_schedule() {
     let scope = Scope::new().or_in_sim(|scope| scope.crashes(1).timeouts(1));

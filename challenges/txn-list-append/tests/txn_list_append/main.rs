@@ -1,5 +1,5 @@
-//! Tests both solutions to txn-list-append for strict serializability under faults, and for the cost of a
-//! transaction.
+//! Tests strict serializability under faults, and the cost of a transaction. The tests cover both solutions: the Raft
+//! log, and the one-file solution, which updates a root pointer in lin-kv with compare-and-set.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -33,7 +33,7 @@ use txn_list_append::{OnLog, OnRoot, REQUEST_TIMEOUT};
 /// Time without faults at the end of a run.
 const FAULT_FREE_TAIL: Duration = secs(6);
 
-/// Time after the last fault within which the cluster recovers.
+/// The maximum recovery time after the last fault.
 const RECOVERY: Duration = secs(2);
 
 /// Duration of a run.
@@ -51,7 +51,7 @@ fn root_pointer_node(_: &Context) -> OnRoot {
     OnRoot::default()
 }
 
-/// Returns the load `--rate 100`, checked for strict serializability, which is the default.
+/// Returns a load equivalent to `--rate 100`. The checker uses its default model, strict serializability.
 fn load() -> Load {
     Load::of(workload::TxnListAppend)
         .rate(100.0)
@@ -92,7 +92,7 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     run
 }
 
-/// Uses the official options: two nodes and no latency.
+/// Uses the challenge's official options: two nodes and no latency.
 #[test]
 fn raft_transaction_on_two_nodes_takes_at_most_three_messages() {
     for_each_seed(|seed| {

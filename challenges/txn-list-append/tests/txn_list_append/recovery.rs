@@ -1,4 +1,4 @@
-//! Recovery from outages and from lost disks. `DESIGN.md` states the bounds.
+//! Tests recovery from outages and from lost disks. `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload;

@@ -27,7 +27,7 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         .run(config.load())
 }
 
-/// Disks lose unsynced bytes. A harsh run may have no successful transaction, so only safety is checked.
+/// Disks lose unsynced bytes. Under severe faults, a run may have no successful transaction, so only safety is checked.
 #[test]
 fn random_faults_preserve_strict_serializability() {
     swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());

@@ -1,11 +1,11 @@
-//! Raft's safety properties (Figure 3 of the paper), as assertions on the states that nodes report.
+//! Raft's safety properties (Figure 3 of the paper), as assertions on each node's reported state.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The state that a node reports. Both Raft implementations use these field names.
+/// The state that a node reports. The one-file Raft and the `raft` crate use the same field names.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 pub struct State {
     role: String,

@@ -1,4 +1,4 @@
-//! A five-node cluster whose messages and timeouts the test controls. Each node has its own clock, so a reply
+//! A five-node cluster in which the test controls all messages and timeouts. Each node has its own clock, so a reply
 //! can be delayed without causing a timeout.
 
 use eddy_bench::simulation::ms;
@@ -15,7 +15,7 @@ use crate::support::driven::Driven;
 /// counting bugs.
 const NODES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 
-/// The followers that complete the quorums of the two rivals, n0 and n1.
+/// Nodes n0 and n1 alternate as leader. For each of them, this lists the two followers that complete its quorum.
 const QUORUMS: [[usize; 2]; 2] = [[2, 3], [3, 4]];
 
 /// A message between two nodes.
@@ -29,11 +29,11 @@ pub struct Cluster {
     strategy: Strategy,
     nodes: Vec<Driven>,
     pub invariants: Invariants,
-    /// The rival whose turn it is.
+    /// The node that leads, or tries to lead, the current term: n0 or n1.
     rival: usize,
-    /// Undelivered messages of this turn, the oldest first.
+    /// Undelivered messages from the current term, oldest first.
     in_flight: Vec<Message>,
-    /// Undelivered messages of the previous turn.
+    /// Undelivered messages from the previous term.
     delayed: Vec<Message>,
     writes: usize,
 }
@@ -43,7 +43,7 @@ impl Cluster {
         let start = |id: &&str| {
             let node = Driven::start(id, &NODES, move |cx| {
                 let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
-                // Use a short timeout, so that writes expire within their turn. Otherwise the `raft` crate would
+                // Use a short timeout, so that writes expire within their term. Otherwise the `raft` crate would
                 // propose them again to every new leader, and the logs would outgrow the tail that a node reports.
                 strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
             });
@@ -63,7 +63,8 @@ impl Cluster {
         }
     }
 
-    /// Lets the next rival hold an election that reaches all nodes. Returns whether it wins.
+    /// Makes the next candidate start an election, and delivers messages to all nodes. Returns whether the candidate
+    /// wins.
     pub fn elect(&mut self) -> bool {
         if self.strategy == Strategy::Raft {
             // Advance all clocks, because the `raft` crate denies pre-votes for one election timeout after a
@@ -84,7 +85,8 @@ impl Cluster {
         false
     }
 
-    /// Plays the turn of the newly elected rival, and then delivers the remaining messages of the previous turn.
+    /// Runs the newly elected leader's term according to `plan`, and then delivers the remaining messages from the
+    /// previous term.
     pub fn play(&mut self, turn: Turn) {
         let (leader, other) = (self.rival, 1 - self.rival);
         for _ in 0..turn.writes {
@@ -145,7 +147,7 @@ impl Cluster {
         panic!("n{node} has been silent for two seconds");
     }
 
-    /// Takes the messages that a node has sent to other nodes, and checks its state.
+    /// Takes the messages that a node has sent to other nodes, and checks the sender's state.
     fn observe(&mut self, src: usize) {
         #[derive(Deserialize)]
         struct Envelope<'a> {

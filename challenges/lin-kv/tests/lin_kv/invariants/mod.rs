@@ -1,11 +1,10 @@
 //! An exhaustive search over sequences of short leader terms, with Raft's invariants checked on the nodes' states
 //! after every message.
 //!
-//! Runs under a nemesis rarely reach the hard cases of Raft. In those runs, a leader always has writes in its
-//! own term, replies arrive long before the next election ends, and a wrong commit is detected only if a
-//! client later reads it. In this search, two rivals among five nodes take turns as leader, and every
-//! sequence of turns is tried. Messages that are not delivered in one turn arrive at the end of the next
-//! turn, in a later term.
+//! Runs under a nemesis rarely reach the hard cases of Raft. In those runs, a leader always has writes in its own term,
+//! replies arrive long before the next election ends, and a wrong commit is detected only if a client later reads it.
+//! In this search, two of five nodes alternate as leader, and every sequence of leader behaviors is tried. Messages
+//! that are not delivered during a term arrive at the end of the next leader's term.
 
 mod check;
 mod cluster;
@@ -17,11 +16,11 @@ use lin_kv::Strategy;
 use self::check::State;
 use self::cluster::Cluster;
 
-/// What a leader does in its term.
+/// A leader's behavior during its term.
 #[derive(Clone, Copy, Debug)]
 struct Turn {
     /// The number of writes that the leader accepts. The range from zero to two covers three cases: no new entries,
-    /// fewer than the rival, and more than the rival.
+    /// fewer entries than the other leader, and more entries than the other leader.
     writes: usize,
     replication: Replication,
 }
@@ -38,7 +37,7 @@ enum Replication {
 
 struct Search {
     strategy: Strategy,
-    /// Maximum number of turns in a run.
+    /// Maximum number of terms in a run.
     depth: usize,
     /// The states that have been explored. Each consists of the nodes' states and whether acknowledgements are delayed.
     seen: Vec<(Vec<State>, bool)>,
@@ -48,7 +47,7 @@ struct Search {
 }
 
 impl Search {
-    /// Plays these turns, and every continuation in which each rival wins its election.
+    /// Runs the terms in `turns`, and then explores every continuation in which each candidate wins its election.
     fn explore(&mut self, turns: &[Turn]) {
         let mut cluster = Cluster::new(self.strategy);
         let play = || {
@@ -118,8 +117,8 @@ fn one_file_raft_keeps_the_invariants_in_every_sequence_of_turns() {
 
 #[test]
 fn raft_package_keeps_the_invariants_in_every_sequence_of_turns() {
-    // Four turns take three times as long with the `raft` crate as with the one-file Raft, so only `make sim`
-    // runs them.
+    // A search of depth 4 takes three times as long with the `raft` crate as with the one-file Raft, so only `make sim`
+    // searches that deep.
     let in_sim = std::env::var_os("EDDY_SIM_REPORT").is_some();
     assert_invariants_hold(Strategy::Raft, if in_sim { 4 } else { 3 });
 }

@@ -86,7 +86,7 @@ fn yes_or_no(it: bool) -> &'static str {
     if it { "yes" } else { "no" }
 }
 
-/// Describes a record in one line, as an action of the server.
+/// Describes a record in one line, as a verb phrase such as "enters term 2".
 pub fn describe_record(record: &Record<Op>) -> String {
     match record {
         Record::Term {

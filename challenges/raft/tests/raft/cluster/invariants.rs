@@ -10,21 +10,20 @@ use super::{Cluster, Op};
 struct Committed {
     /// The term of the entry.
     term: Term,
-    /// The term of the first server that knew of the commit. The entry was committed in that term, or
-    /// before.
+    /// The current term of the first server that reported the commit. The entry was committed in that term or earlier.
     committed_in: Term,
 }
 
 /// The fields that must agree between entries with the same index and term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Content {
-    /// The term of the preceding entry, if the log has it.
+    /// The term of the preceding entry, if known.
     term_before: Option<Term>,
     command: Option<Op>,
     voters: Option<Voters>,
 }
 
-/// The safety properties of Figure 3, checked after every step.
+/// Checks the safety properties in Figure 3 of the Raft paper after every step.
 #[derive(Default)]
 pub struct Invariants {
     leaders: BTreeMap<Term, usize>,
@@ -57,8 +56,8 @@ impl Invariants {
         let server = &cluster.servers[i];
         let Some(raft) = &server.raft else { return };
         // Skip these checks for a cluster's only voter, which elects itself and commits alone. If it crashes before
-        // persisting its term and entries, the term may get another leader and other entries. This is safe, because
-        // it has not sent any message yet.
+        // persisting its term and entries, the term may get another leader and other entries. This is safe, because the
+        // server has not sent any message yet.
         if !(raft.is_member() && raft.voters().len() == 1) {
             self.election_safety(raft, i);
             self.log_matching(raft);
@@ -119,7 +118,7 @@ impl Invariants {
     }
 
     /// Checks that entries with the same index and term have equal commands and equal predecessors; by induction, all
-    /// entries before them are equal too.
+    /// earlier entries are equal too.
     fn log_matching(&mut self, raft: &Raft<Op>) {
         let log = &raft.persistent().log;
         for entry in log.entries() {

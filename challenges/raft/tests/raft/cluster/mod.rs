@@ -1,5 +1,5 @@
-//! A cluster of servers without runtime, disks or clocks, and a network that is a list of messages.
-//! The test decides which server acts next.
+//! A simulated cluster with no runtime, real disks or real clocks. The network is a list of in-flight messages. The
+//! test decides which server acts next.
 
 mod describe;
 mod invariants;
@@ -18,7 +18,7 @@ pub use self::describe::{describe, describe_record};
 pub use self::invariants::Invariants;
 pub use self::timed::TimedCluster;
 
-/// A command with a name.
+/// A test command that consists only of a name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Op(pub String);
 
@@ -41,20 +41,21 @@ pub struct InFlight {
 pub struct Server {
     /// `None` while the server is down.
     pub raft: Option<Raft<Op>>,
-    /// The records on its disk.
+    /// The records on the server's disk.
     pub disk: Vec<Record<Op>>,
     /// An output whose records are being written.
     pub writing: Option<Output<Op>>,
-    /// `None` in a cluster without admission.
+    /// `None` if the cluster does not use the admission protocol.
     pub admission: Option<Admission<Raft<Op>>>,
-    /// The admission state on its disk.
+    /// The admission state on the server's disk.
     admission_state: Option<AdmissionState>,
     /// The admission state that is being written, and the messages that wait for the write.
     pending_write: (Option<AdmissionState>, Vec<Outbound<Packet<Op>>>),
-    /// Time on its own clock.
+    /// The time on the server's clock.
     pub now: Duration,
-    /// Names of the applied commands, and the index of the last applied entry.
+    /// The state machine, which is the list of applied command names.
     pub state: Vec<String>,
+    /// The index of the last applied entry.
     pub applied: Index,
     start_count: u64,
 }
@@ -81,7 +82,7 @@ impl Server {
         matches!(status, Some(Status::Member { .. }))
     }
 
-    /// Returns whether the server is admitted and has all entries that its earlier disk may have had.
+    /// Returns whether the server is admitted and has recovered all entries that it may have lost with an earlier disk.
     pub fn is_repaired(&self) -> bool {
         let status = self
             .admission_state
@@ -228,7 +229,7 @@ impl Cluster {
         }
     }
 
-    /// Sends the messages that a server may send during a write. Returns the number of messages.
+    /// Sends the messages that need not wait for a server's disk write. Returns the number of messages.
     pub fn send_promptly(&mut self, i: usize) -> usize {
         let server = &mut self.servers[i];
         let Some(raft) = &mut server.raft else {
@@ -298,7 +299,7 @@ impl Cluster {
         }
     }
 
-    /// Replaces a server's applied entries by a snapshot, between two writes.
+    /// Replaces a server's applied entries with a snapshot, between two writes.
     pub fn compact(&mut self, i: usize) {
         let server = &mut self.servers[i];
         let data = match self.config.local_snapshots {
@@ -332,11 +333,11 @@ fn serialize_state(state: &[String]) -> String {
     serde_json::to_string(state).expect("strings are JSON")
 }
 
-/// Reads the data of a snapshot on server `i`.
+/// Parses snapshot data on server `i`.
 ///
 /// # Panics
 ///
-/// Panics if the data is local to another server.
+/// Panics if the data comes from another server's local snapshot.
 fn parse_snapshot(i: usize, data: &str) -> Vec<String> {
     let own_prefix = format!("of server {i}: ");
     let text = data.strip_prefix(&own_prefix).unwrap_or(data);

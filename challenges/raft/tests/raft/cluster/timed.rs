@@ -29,7 +29,7 @@ impl TimedCluster {
         });
     }
 
-    /// Runs for `ms` milliseconds, and drops the messages that `is_delivered` rejects.
+    /// Runs for `ms` milliseconds, and drops each message for which `is_delivered` returns false.
     pub fn run_with(&mut self, ms: u64, mut is_delivered: impl FnMut(&InFlight) -> bool) {
         for _ in 0..ms / TICK_MS {
             for message in std::mem::take(&mut self.cluster.network) {
@@ -46,7 +46,7 @@ impl TimedCluster {
         }
     }
 
-    /// Returns the running server that is the leader with the highest term.
+    /// Returns the index of the running leader with the highest term.
     pub fn leader(&self) -> Option<usize> {
         let servers = self.cluster.servers.iter().enumerate();
         let running = servers.filter_map(|(i, server)| Some((i, server.raft.as_ref()?)));
@@ -72,7 +72,7 @@ impl TimedCluster {
         self.cluster.servers[i].is_admitted()
     }
 
-    /// Asserts that these servers have applied exactly these commands.
+    /// Asserts that each of `servers` has applied exactly `commands`.
     #[track_caller]
     pub fn assert_applied(&self, servers: &[usize], commands: &[&str]) {
         for &i in servers {
