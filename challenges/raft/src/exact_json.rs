@@ -33,7 +33,7 @@ impl ExactJson {
     /// Returns an array of values.
     pub fn array(elements: &[Self]) -> Self {
         let array = serde_json::value::to_raw_value(elements);
-        Self(array.expect("JSON values can be serialised").into())
+        Self(array.expect("JSON values can be serialized").into())
     }
 
     /// Returns the canonical text of the value.
@@ -45,7 +45,7 @@ impl ExactJson {
 impl<'de> Deserialize<'de> for ExactJson {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let raw = Box::<RawValue>::deserialize(deserializer)?;
-        let text = canonical(raw.get(), MAX_DEPTH).map_err(D::Error::custom)?;
+        let text = canonicalize(raw.get(), MAX_DEPTH).map_err(D::Error::custom)?;
         let raw = RawValue::from_string(text).map_err(D::Error::custom)?;
         Ok(Self(raw.into()))
     }
@@ -66,35 +66,39 @@ impl fmt::Display for ExactJson {
 }
 
 /// Returns the canonical text of a JSON value.
-fn canonical(text: &str, depth: usize) -> serde_json::Result<String> {
+fn canonicalize(text: &str, remaining_depth: usize) -> serde_json::Result<String> {
     let text = text.trim_ascii();
     match text.bytes().next() {
-        Some(b'{' | b'[') if depth == 0 => Err(serde_json::Error::custom(
+        Some(b'{' | b'[') if remaining_depth == 0 => Err(serde_json::Error::custom(
             "arrays and objects are nested too deeply",
         )),
         Some(b'{') => {
             let fields: BTreeMap<String, &RawValue> = serde_json::from_str(text)?;
-            let field = |(name, value): (&String, &&RawValue)| {
+            let format_field = |(name, value): (&String, &&RawValue)| {
                 let name = serde_json::to_string(name)?;
-                Ok(format!("{name}:{}", canonical(value.get(), depth - 1)?))
+                Ok(format!(
+                    "{name}:{}",
+                    canonicalize(value.get(), remaining_depth - 1)?
+                ))
             };
-            let fields: serde_json::Result<Vec<String>> = fields.iter().map(field).collect();
+            let fields: serde_json::Result<Vec<String>> = fields.iter().map(format_field).collect();
             Ok(format!("{{{}}}", fields?.join(",")))
         }
         Some(b'[') => {
             let elements: Vec<&RawValue> = serde_json::from_str(text)?;
-            let element = |value: &&RawValue| canonical(value.get(), depth - 1);
-            let elements: serde_json::Result<Vec<String>> = elements.iter().map(element).collect();
+            let format_element = |value: &&RawValue| canonicalize(value.get(), remaining_depth - 1);
+            let elements: serde_json::Result<Vec<String>> =
+                elements.iter().map(format_element).collect();
             Ok(format!("[{}]", elements?.join(",")))
         }
-        Some(b'-' | b'0'..=b'9') => Ok(canonical_number(text)),
+        Some(b'-' | b'0'..=b'9') => Ok(canonicalize_number(text)),
         _ => Ok(serde_json::from_str::<Value>(text)?.to_string()),
     }
 }
 
 /// Returns the canonical text of a number. Integers and numbers beyond the range of a float are unchanged. Any other
 /// number is converted to its shortest representation.
-fn canonical_number(text: &str) -> String {
+fn canonicalize_number(text: &str) -> String {
     match text {
         "-0" => "0".to_owned(),
         _ if !text.contains(['.', 'e', 'E']) => text.to_owned(),
@@ -128,20 +132,20 @@ mod tests {
     }
 
     #[test]
-    fn equal_values_have_one_text() {
+    fn equal_values_share_a_canonical_form() {
         assert_eq!(
             json(r#" { "b" : [ 1 , 2 ] , "a" : "\u0061" } "#),
             json(r#"{"a":"a","b":[1,2]}"#)
         );
         assert_eq!(json("1.50"), json("15e-1"));
         assert_eq!(json("-0"), json("0"));
-        for (one, other) in [
+        for (left, right) in [
             ("1", "1.0"),
             ("1", r#""1""#),
             ("null", "false"),
             ("[]", "{}"),
         ] {
-            assert_ne!(json(one), json(other));
+            assert_ne!(json(left), json(right));
         }
     }
 

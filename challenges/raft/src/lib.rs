@@ -1,9 +1,9 @@
 //! Raft consensus: a replicated log, and the state machines that apply its entries.
 //!
 //! The crate implements Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version,
-//! 2014), and is meant to be read alongside that paper. It uses the paper's names, and each comment cites the rule or
-//! figure that the code implements. "Dissertation" refers to Ongaro's 2014 dissertation. The README lists all rules and
-//! the differences from the paper.
+//! 2014), and is meant to be read alongside that paper. It uses the paper's names, and the comments cite the rules and
+//! figures that the code implements. "Dissertation" refers to Ongaro's 2014 dissertation. The README lists all rules
+//! and the differences from the paper.
 //!
 //! # Reading order
 //!

@@ -68,18 +68,18 @@ impl<C: Clone> Log<C> {
         latest_first.find(|(entry_index, _)| *entry_index <= index)
     }
 
-    /// Returns as many entries from `index` on as fit in `bytes_max` bytes. The first entry is always included, even if
+    /// Returns as many entries from `index` on as fit in `max_bytes` bytes. The first entry is always included, even if
     /// it is too large.
-    pub fn from(&self, index: Index, bytes_max: usize) -> Vec<Entry<C>>
+    pub fn from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
     where
         C: Command,
     {
         let start = index.saturating_sub(self.last_included_index + 1) as usize;
-        let mut bytes = 0;
+        let mut total_bytes = 0;
         let fits = |entry: &&Entry<C>| {
-            let bytes_before = bytes;
-            bytes += entry.command.as_ref().map_or(0, Command::size_bytes);
-            bytes_before == 0 || bytes <= bytes_max
+            let bytes_before = total_bytes;
+            total_bytes += entry.command.as_ref().map_or(0, Command::size_bytes);
+            bytes_before == 0 || total_bytes <= max_bytes
         };
         let rest = self.entries.get(start..).unwrap_or_default();
         rest.iter().take_while(fits).cloned().collect()
@@ -139,7 +139,7 @@ impl<C: Clone> Log<C> {
             // A snapshot includes only committed entries, and every leader has those.
             None if prev_log_index < self.last_included_index => return Ok(()),
             None => (None, self.last_index() + 1),
-            Some(term) => (Some(term), self.first_of_term(term)),
+            Some(term) => (Some(term), self.first_index_of_term(term)),
         };
         Err(Appended::Conflict {
             prev_log_index,
@@ -157,9 +157,9 @@ impl<C: Clone> Log<C> {
 
     /// Returns the first index of a term, or the first index after the snapshot if the term began
     /// earlier.
-    fn first_of_term(&self, term: Term) -> Index {
-        let earlier_entries = self.entries.partition_point(|entry| entry.term < term);
-        self.last_included_index + 1 + earlier_entries as Index
+    fn first_index_of_term(&self, term: Term) -> Index {
+        let earlier_count = self.entries.partition_point(|entry| entry.term < term);
+        self.last_included_index + 1 + earlier_count as Index
     }
 }
 
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn stored_entry_removes_all_later_entries() {
+    fn storing_an_entry_truncates_later_entries() {
         let mut log = log(&[1, 1, 2, 2]);
         log.store(Entry {
             index: 2,
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn conflict_names_first_index_of_conflicting_term() {
+    fn conflict_reports_first_index_of_conflicting_term() {
         let log = log(&[1, 1, 4, 4, 4]);
         assert_eq!(log.check(5, 6), conflict(5, Some(4), 3));
         assert_eq!(log.check(9, 6), conflict(9, None, 6));
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn last_index_of_term_is_found_at_end_of_snapshot() {
+    fn last_of_term_considers_the_snapshot_boundary() {
         let mut log = log(&[1, 1, 4, 4, 6]);
         assert_eq!(log.last_of_term(4), Some(4));
         assert_eq!(log.last_of_term(5), None);
@@ -262,16 +262,22 @@ mod tests {
 
     #[test]
     fn compaction_keeps_later_entries_only_if_terms_agree() {
-        let mut agreeing = log(&[1, 1, 2, 2]);
-        agreeing.compact(2, 1);
-        assert_eq!((terms(&agreeing), agreeing.last_index()), (vec![2, 2], 4));
-        let mut disagreeing = log(&[1, 1, 2, 2]);
-        disagreeing.compact(3, 3);
-        assert!(disagreeing.entries().is_empty());
-        assert_eq!((disagreeing.last_index(), disagreeing.last_term()), (3, 3));
-        let mut short = log(&[1]);
-        short.compact(7, 2);
-        assert_eq!((short.last_index(), short.term_at(6)), (7, None));
+        let mut matching_log = log(&[1, 1, 2, 2]);
+        matching_log.compact(2, 1);
+        assert_eq!(
+            (terms(&matching_log), matching_log.last_index()),
+            (vec![2, 2], 4)
+        );
+        let mut conflicting_log = log(&[1, 1, 2, 2]);
+        conflicting_log.compact(3, 3);
+        assert!(conflicting_log.entries().is_empty());
+        assert_eq!(
+            (conflicting_log.last_index(), conflicting_log.last_term()),
+            (3, 3)
+        );
+        let mut short_log = log(&[1]);
+        short_log.compact(7, 2);
+        assert_eq!((short_log.last_index(), short_log.term_at(6)), (7, None));
     }
 
     #[test]
@@ -284,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn byte_limit_bounds_entries_but_allows_one() {
+    fn byte_limit_always_allows_one_entry() {
         let log = log(&[1, 1, 1, 1]);
         assert_eq!(log.from(2, 2).len(), 2);
         assert_eq!(log.from(2, 0).len(), 1);

@@ -75,8 +75,8 @@ impl<C: Clone> Persistent<C> {
     /// contains it. Returns `None` for the cluster's initial configuration. `index` must not precede the end
     /// of the snapshot.
     pub fn configuration_at(&self, index: Index) -> Option<(Index, Voters)> {
-        let in_log = self.log.configuration_at(index).cloned();
-        in_log.or_else(|| {
+        let log_configuration = self.log.configuration_at(index).cloned();
+        log_configuration.or_else(|| {
             let snapshot = self.snapshot.as_ref()?;
             Some((snapshot.last_included_index, snapshot.voters.clone()?))
         })

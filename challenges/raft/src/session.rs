@@ -97,14 +97,17 @@ impl<O> Sessions<O> {
     /// Executes a command and returns its output. Skips the command and returns `None` if the command is a duplicate or
     /// has been abandoned by its node.
     pub fn execute<C>(&mut self, stamped: &Stamped<C>, apply: impl FnOnce(&C) -> O) -> Option<&O> {
-        let new = || Session {
+        let new_session = || Session {
             boot: stamped.boot,
             oldest: 0,
             executed: BTreeMap::new(),
         };
-        let session = self.0.entry(Rc::clone(&stamped.node)).or_insert_with(new);
+        let session = self
+            .0
+            .entry(Rc::clone(&stamped.node))
+            .or_insert_with(new_session);
         if stamped.boot > session.boot {
-            *session = new();
+            *session = new_session();
         }
         // Skip the command if its node has since restarted or stopped waiting for the output.
         if stamped.boot < session.boot || stamped.sequence < session.oldest {
@@ -165,9 +168,10 @@ mod tests {
     }
 
     #[test]
-    fn outputs_are_kept_only_while_awaited() {
+    fn outputs_are_kept_only_for_pending_commands() {
         let mut sessions = Sessions::default();
-        let stamps = (1..=1000).map(|it: u64| (1, it, it.saturating_sub(2).max(1)));
+        let stamps =
+            (1..=1000).map(|sequence: u64| (1, sequence, sequence.saturating_sub(2).max(1)));
         execute(&mut sessions, &Vec::from_iter(stamps));
         assert_eq!(sessions.0["n1"].executed.len(), 3);
     }

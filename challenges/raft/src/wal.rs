@@ -31,12 +31,12 @@ const HEADER_BYTES: usize = 12;
 
 /// Factor by which the log grows before it is rewritten from a snapshot. A smaller factor causes more snapshots, and a
 /// larger one lengthens recovery. With 4, rewriting adds about a third to the bytes written.
-const GROWTH_MAX: u64 = 4;
+const MAX_GROWTH_FACTOR: u64 = 4;
 
 /// Factor by which the log may outgrow its compaction threshold while the rewrite is postponed. A lagging follower can
-/// catch up as long as the leader's write rate is at most `GROWTH_MAX * POSTPONEMENT_MAX` times the rate of the
-/// snapshot transfer.
-const POSTPONEMENT_MAX: u64 = 16;
+/// catch up as long as the leader's write rate is at most `MAX_GROWTH_FACTOR * MAX_POSTPONEMENT_FACTOR` times the rate
+/// of the snapshot transfer.
+const MAX_POSTPONEMENT_FACTOR: u64 = 16;
 
 /// Admission states by Raft group number. One node's servers in several groups can share a log.
 type AdmissionStates = BTreeMap<u32, AdmissionState>;
@@ -65,11 +65,11 @@ pub struct Wal {
     /// The admission states that the next write has to store.
     unwritten_admission_states: AdmissionStates,
     /// True once a frame has been written since the server started.
-    boot_written: bool,
-    bytes: u64,
+    is_boot_durable: bool,
+    size_bytes: u64,
     bytes_after_rewrite: u64,
     /// The log is not rewritten below this size.
-    bytes_min: u64,
+    min_compaction_bytes: u64,
 }
 
 /// The result of reading a disk.
@@ -107,19 +107,19 @@ impl Scanned {
     }
 
     /// Truncates any torn frame at the end. Returns the log, and a diagnostic message if there was a torn frame. A log
-    /// smaller than `bytes_min` bytes is never [due for compaction](Wal::is_long).
+    /// smaller than `min_compaction_bytes` is never [due for compaction](Wal::is_long).
     ///
     /// # Errors
     ///
     /// Returns an error if the disk fails.
-    pub fn open(mut self, bytes_min: u64) -> Result<(Wal, Option<String>), Error> {
+    pub fn open(mut self, min_compaction_bytes: u64) -> Result<(Wal, Option<String>), Error> {
         let name = self.disk.name();
         // Truncate even if nothing is torn, because that also syncs the file: a killed process may have written its
         // last frame without syncing it, and the server is about to rely on that frame.
         self.disk
             .truncate(self.intact_bytes)
             .map_err(|e| Error::crash(format!("{name}: {e}")))?;
-        let remark = (self.torn_bytes > 0).then(|| {
+        let warning = (self.torn_bytes > 0).then(|| {
             format!(
                 "{name}: cut off {} bytes that were being written when the server crashed",
                 self.torn_bytes
@@ -131,29 +131,29 @@ impl Scanned {
             settings: self.settings,
             admission_states: self.admission_states,
             unwritten_admission_states: AdmissionStates::new(),
-            boot_written: false,
-            bytes: self.intact_bytes,
+            is_boot_durable: false,
+            size_bytes: self.intact_bytes,
             bytes_after_rewrite: 0,
-            bytes_min,
+            min_compaction_bytes,
         };
-        Ok((wal, remark))
+        Ok((wal, warning))
     }
 }
 
 impl Wal {
-    /// Reads a disk and truncates any torn frame at its end. A log smaller than `bytes_min` bytes is never
+    /// Reads a disk and truncates any torn frame at its end. A log smaller than `min_compaction_bytes` is never
     /// [due for compaction](Self::is_long).
     ///
     /// # Errors
     ///
     /// Returns an error if the disk cannot be read, is damaged, or was written by another program.
-    pub fn recover<C>(disk: Box<dyn Disk>, bytes_min: u64) -> Result<Recovered<C>, Error>
+    pub fn recover<C>(disk: Box<dyn Disk>, min_compaction_bytes: u64) -> Result<Recovered<C>, Error>
     where
         C: Command + DeserializeOwned,
     {
         let mut persistent = Persistent::default();
         let replay = |record: Record<C>| persistent.replay(record);
-        let (wal, remark) = Self::recover_records(disk, bytes_min, replay)?;
+        let (wal, remark) = Self::recover_records(disk, min_compaction_bytes, replay)?;
         Ok(Recovered {
             wal,
             persistent,
@@ -170,10 +170,10 @@ impl Wal {
     /// Returns the same errors as [`recover`](Self::recover).
     pub fn recover_records<R: DeserializeOwned>(
         disk: Box<dyn Disk>,
-        bytes_min: u64,
+        min_compaction_bytes: u64,
         replay: impl FnMut(R),
     ) -> Result<(Self, Option<String>), Error> {
-        Self::scan(disk, replay)?.open(bytes_min)
+        Self::scan(disk, replay)?.open(min_compaction_bytes)
     }
 
     /// Performs only the read phase of [`recover_records`](Self::recover_records), and leaves the disk unchanged. The
@@ -195,7 +195,7 @@ impl Wal {
         let mut settings = None;
         let mut admission_states = AdmissionStates::new();
         let mut rest = &bytes[..];
-        while let Some((contents, after)) = next_frame(rest) {
+        while let Some((contents, next_bytes)) = next_frame(rest) {
             let frame: Frame<R> = serde_json::from_slice(contents).map_err(|e| {
                 let offset = bytes.len() - rest.len();
                 let problem =
@@ -208,14 +208,14 @@ impl Wal {
             settings = frame.settings.or(settings);
             admission_states.extend(frame.admission_states);
             frame.records.into_iter().for_each(&mut replay);
-            rest = after;
+            rest = next_bytes;
         }
         let intact_bytes = (bytes.len() - rest.len()) as u64;
         let damage = match rest {
             [] if intact_bytes < synced_bytes => {
                 format!("has {intact_bytes} bytes, but {synced_bytes} were synced")
             }
-            [_, tail @ ..] if has_frame(tail) => {
+            [_, tail @ ..] if contains_intact_frame(tail) => {
                 format!("is damaged at byte {intact_bytes}, before intact frames")
             }
             _ if intact_bytes < synced_bytes => {
@@ -270,31 +270,36 @@ impl Wal {
     ///
     /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn write<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
-        if records.is_empty() && self.unwritten_admission_states.is_empty() && self.boot_written {
+        if records.is_empty() && self.unwritten_admission_states.is_empty() && self.is_boot_durable
+        {
             return Ok(());
         }
         let admission_states = std::mem::take(&mut self.unwritten_admission_states);
-        let settings = self.settings.as_ref().filter(|_| !self.boot_written);
-        let bytes = self.frame(settings, admission_states, records)?;
-        self.bytes += bytes.len() as u64;
+        let settings = self.settings.as_ref().filter(|_| !self.is_boot_durable);
+        let bytes = self.encode_frame(settings, admission_states, records)?;
+        self.size_bytes += bytes.len() as u64;
         self.disk.append(&bytes)?;
         self.disk.sync().await?;
-        self.boot_written = true;
+        self.is_boot_durable = true;
         Ok(())
     }
 
     /// Returns whether the log should be compacted, that is, rewritten from a snapshot.
     pub fn is_long(&self) -> bool {
-        self.bytes > self.rewrite_threshold()
+        self.size_bytes > self.rewrite_threshold()
     }
 
     /// Returns whether the log must be compacted even if a follower still needs its entries.
     pub(crate) fn must_compact(&self) -> bool {
-        self.bytes > self.rewrite_threshold().saturating_mul(POSTPONEMENT_MAX)
+        self.size_bytes
+            > self
+                .rewrite_threshold()
+                .saturating_mul(MAX_POSTPONEMENT_FACTOR)
     }
 
     fn rewrite_threshold(&self) -> u64 {
-        self.bytes_min.max(GROWTH_MAX * self.bytes_after_rewrite)
+        self.min_compaction_bytes
+            .max(MAX_GROWTH_FACTOR * self.bytes_after_rewrite)
     }
 
     /// Replaces the contents of the disk with `records`, atomically and durably.
@@ -304,17 +309,17 @@ impl Wal {
     /// Returns an error if the disk fails. The disk must not be used again.
     pub async fn rewrite<R: Serialize>(&mut self, records: Vec<R>) -> io::Result<()> {
         self.unwritten_admission_states.clear();
-        let bytes = self.frame(
+        let bytes = self.encode_frame(
             self.settings.as_ref(),
             self.admission_states.clone(),
             records,
         )?;
-        self.bytes = bytes.len() as u64;
-        self.bytes_after_rewrite = self.bytes;
+        self.size_bytes = bytes.len() as u64;
+        self.bytes_after_rewrite = self.size_bytes;
         self.disk.replace(bytes).await
     }
 
-    fn frame<R: Serialize>(
+    fn encode_frame<R: Serialize>(
         &self,
         settings: Option<&Value>,
         admission_states: AdmissionStates,
@@ -340,10 +345,10 @@ impl Wal {
 /// Returns the contents of the first frame and the bytes after it, or `None` if `bytes` does not begin with
 /// an intact frame.
 fn next_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (header, after) = bytes.split_at_checked(HEADER_BYTES)?;
+    let (header, after_header) = bytes.split_at_checked(HEADER_BYTES)?;
     let length = u32::from_le_bytes(header[4..8].try_into().ok()?);
     let checksum = u32::from_le_bytes(header[8..12].try_into().ok()?);
-    let (contents, rest) = after.split_at_checked(length as usize)?;
+    let (contents, rest) = after_header.split_at_checked(length as usize)?;
     // Reject empty frames. A torn write may leave zeros after the magic bytes, which would otherwise pass as an
     // empty frame with a valid checksum of 0.
     let is_intact = header[..4] == MAGIC && length > 0 && crc32fast::hash(contents) == checksum;
@@ -351,7 +356,7 @@ fn next_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 }
 
 /// Returns whether an intact frame begins anywhere in these bytes.
-fn has_frame(bytes: &[u8]) -> bool {
+fn contains_intact_frame(bytes: &[u8]) -> bool {
     bytes
         .windows(MAGIC.len())
         .enumerate()

@@ -4,10 +4,11 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
+use crate::OnLog;
+use crate::simple::Database;
 use crate::steps::keys::Keys;
 use crate::steps::node::StepNode;
 use crate::steps::whole::Whole;
-use crate::{OnLog, OnRoot};
 
 /// How lists are stored and transactions commit: the steps of the lesson, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -38,7 +39,7 @@ impl Strategy {
         Ok(match self {
             Self::Keys => AnyNode::new(StepNode(Keys)),
             Self::Whole => AnyNode::new(StepNode(Whole)),
-            Self::Simple => AnyNode::new(OnRoot::default()),
+            Self::Simple => AnyNode::new(Database::default()),
             Self::Raft => AnyNode::new(OnLog::new(cx, disk()?, options)?),
         })
     }

@@ -63,7 +63,7 @@ impl LinKv {
 
     /// Applies a change at most once. A change with an unknown outcome must not be retried, so the indefinite
     /// error is passed on to the client.
-    async fn change(&self, change: Change) -> Result<()> {
+    async fn apply_change(&self, change: Change) -> Result<()> {
         Ok(self.0.execute(change).await??)
     }
 }
@@ -79,11 +79,11 @@ impl Node for LinKv {
                 Reply::ReadOk { value }
             }
             Request::Write { key, value } => {
-                self.change(Change::Write { key, value }).await?;
+                self.apply_change(Change::Write { key, value }).await?;
                 Reply::WriteOk {}
             }
             Request::Cas { key, from, to } => {
-                self.change(Change::Cas { key, from, to }).await?;
+                self.apply_change(Change::Cas { key, from, to }).await?;
                 Reply::CasOk {}
             }
             Request::Raft(message) => {

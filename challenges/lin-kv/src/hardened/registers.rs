@@ -69,8 +69,8 @@ impl StateMachine for Registers {
 impl Registers {
     /// Returns a short label for each register, such as `x=1`.
     pub fn words(&self) -> Vec<String> {
-        let words = self.0.iter().map(|(key, value)| format!("{key}={value}"));
-        words.collect()
+        let labels = self.0.iter().map(|(key, value)| format!("{key}={value}"));
+        labels.collect()
     }
 
     /// Returns the value of a key.

@@ -105,7 +105,7 @@ pub struct Outcome {
 /// A request to another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Outgoing<O, M> {
+enum OutgoingRequest<O, M> {
     Forward(O),
     Peer(M),
 }
@@ -116,7 +116,9 @@ pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<Ex
         let text = "the nodes do not agree on a leader yet";
         return Err(Error::temporarily_unavailable(text));
     }
-    let outcome: Outcome = cx.call(to, &Outgoing::<_, ()>::Forward(operation)).await?;
+    let outcome: Outcome = cx
+        .call(to, &OutgoingRequest::<_, ()>::Forward(operation))
+        .await?;
     Ok(outcome.value)
 }
 
@@ -127,12 +129,12 @@ pub fn ask<A: DeserializeOwned>(
     timeout: Duration,
     cx: &Context,
 ) -> Call<A> {
-    cx.call_within(timeout, node, &Outgoing::<(), _>::Peer(message))
+    cx.call_within(timeout, node, &OutgoingRequest::<(), _>::Peer(message))
 }
 
 /// Sends a request to another node, and retries until it is acknowledged.
 pub fn deliver(node: &str, message: impl Serialize + 'static, cx: &Context) {
-    cx.deliver(node, Outgoing::<(), _>::Peer(message));
+    cx.deliver(node, OutgoingRequest::<(), _>::Peer(message));
 }
 
 /// A node that replicates its store with the protocol `S`.

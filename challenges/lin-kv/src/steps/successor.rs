@@ -39,7 +39,7 @@ pub struct Successor {
     is_primary: Cell<bool>,
     replica: RefCell<Copy>,
     /// The time at which this node last heard from a primary.
-    last_heard: Cell<Instant>,
+    last_heard_at: Cell<Instant>,
 }
 
 /// A replica of the registers. Replicas are ordered by view, and then by version.
@@ -91,7 +91,7 @@ impl Successor {
             view: Cell::default(),
             is_primary: Cell::default(),
             replica: RefCell::default(),
-            last_heard: Cell::new(Instant::now()),
+            last_heard_at: Cell::new(Instant::now()),
         }
     }
 
@@ -106,9 +106,9 @@ impl Successor {
         for call in calls {
             replies.extend(call.await);
         }
-        let latest = replies.iter().map(|reply| reply.view).max();
-        if let Some(latest) = latest.filter(|latest| *latest > view) {
-            self.enter_view(latest);
+        let latest_view = replies.iter().map(|reply| reply.view).max();
+        if let Some(latest_view) = latest_view.filter(|latest_view| *latest_view > view) {
+            self.enter_view(latest_view);
             return Err(Error::timeout("another node has taken over"));
         }
         if replies.len() < self.required_replies {
@@ -138,13 +138,13 @@ impl Successor {
         if self.view.get() > view {
             return;
         }
-        let mut own = self.replica.borrow_mut();
-        for other in replicas {
-            if (other.view, other.version) > (own.view, own.version) {
-                *own = other;
+        let mut local_replica = self.replica.borrow_mut();
+        for replica in replicas {
+            if (replica.view, replica.version) > (local_replica.view, local_replica.version) {
+                *local_replica = replica;
             }
         }
-        own.view = view;
+        local_replica.view = view;
         self.is_primary.set(true);
     }
 
@@ -177,13 +177,13 @@ impl Step for Successor {
         if !self.is_primary.get() {
             return Err(Error::temporarily_unavailable("this node is taking over"));
         }
-        let (outcome, copy) = {
-            let mut copy = self.replica.borrow_mut();
-            copy.version += 1;
-            (operation.on(&mut copy.registers), copy.clone())
+        let (outcome, replica) = {
+            let mut replica = self.replica.borrow_mut();
+            replica.version += 1;
+            (operation.on(&mut replica.registers), replica.clone())
         };
         // A read must wait too, because only the other nodes can confirm that this node is still the primary.
-        self.call_all(view, &Message::Copy(copy), cx).await?;
+        self.call_all(view, &Message::Copy(replica), cx).await?;
         outcome
     }
 
@@ -193,14 +193,17 @@ impl Step for Successor {
         let mut copy = None;
         if view >= self.view.get() {
             self.enter_view(view);
-            self.last_heard.set(Instant::now());
-            let mut own = self.replica.borrow_mut();
+            self.last_heard_at.set(Instant::now());
+            let mut local_replica = self.replica.borrow_mut();
             match message {
-                Message::Copy(new) if (new.view, new.version) > (own.view, own.version) => {
-                    *own = new
+                Message::Copy(replica)
+                    if (replica.view, replica.version)
+                        > (local_replica.view, local_replica.version) =>
+                {
+                    *local_replica = replica
                 }
                 Message::Copy(_) => {}
-                Message::TakeOver { .. } => copy = Some(own.clone()),
+                Message::TakeOver { .. } => copy = Some(local_replica.clone()),
             }
         }
         Answer {
@@ -212,10 +215,12 @@ impl Step for Successor {
     async fn background(&self, cx: &Context) {
         loop {
             if self.is_primary.get() {
-                let copy = self.replica.borrow().clone();
+                let replica = self.replica.borrow().clone();
                 // A failed heartbeat needs no handling: `call_all` has adopted any later view.
-                let _ = self.call_all(copy.view, &Message::Copy(copy), cx).await;
-            } else if self.last_heard.get().elapsed() >= self.takeover_timeout(cx) {
+                let _ = self
+                    .call_all(replica.view, &Message::Copy(replica), cx)
+                    .await;
+            } else if self.last_heard_at.get().elapsed() >= self.takeover_timeout(cx) {
                 self.take_over(cx).await;
             }
             cx.show(|| {

@@ -9,7 +9,7 @@ use glomers::prelude::*;
 use crate::simple::{Entry, Operation, Raft, Reply, Request, Role};
 
 /// The number of entries, from the end of the log, that are shown in visualizations.
-const SHOWN_ENTRIES: usize = 12;
+const MAX_DISPLAYED_ENTRIES: usize = 12;
 
 /// A node of the one-file Raft that reports its state.
 pub struct Watched {
@@ -36,12 +36,12 @@ impl Watched {
     }
 
     /// Runs `task`, and calls `inspect` each time the task yields.
-    async fn watch<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
+    async fn run_and_inspect<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
         let mut task = pin!(task);
-        poll_fn(|waker| {
-            let progress = task.as_mut().poll(waker);
+        poll_fn(|task_cx| {
+            let poll = task.as_mut().poll(task_cx);
             self.inspect(cx);
-            progress
+            poll
         })
         .await
     }
@@ -55,11 +55,11 @@ impl Watched {
         }
         cx.show(|| {
             let log = &server.log[1..];
-            let hidden_count = log.len().saturating_sub(SHOWN_ENTRIES);
+            let hidden_count = log.len().saturating_sub(MAX_DISPLAYED_ENTRIES);
             json!({
                 "role": format!("{:?}", server.role).to_lowercase(),
                 "term": server.current_term,
-                "log": log[hidden_count..].iter().map(describe).collect::<Value>(),
+                "log": log[hidden_count..].iter().map(describe_entry).collect::<Value>(),
                 "before": hidden_count,
                 "committed": server.commit_index,
             })
@@ -72,16 +72,17 @@ impl Node for Watched {
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
-        self.watch(self.raft.handle(request, cx), cx).await
+        self.run_and_inspect(self.raft.handle(request, cx), cx)
+            .await
     }
 
     async fn background(&self, cx: &Context) {
-        self.watch(self.raft.background(cx), cx).await;
+        self.run_and_inspect(self.raft.background(cx), cx).await;
     }
 }
 
 /// Returns an entry's term and a short label, such as `x=1`.
-fn describe(entry: &Entry) -> Value {
+fn describe_entry(entry: &Entry) -> Value {
     let label = match &entry.operation {
         Operation::Read { key } => format!("{key}?"),
         Operation::Write { key, value } => format!("{key}={value}"),

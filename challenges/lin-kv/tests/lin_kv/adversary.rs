@@ -21,17 +21,17 @@ fn raft_stays_linearizable_despite_kills() {
 }
 
 #[test]
-fn majority_stays_linearizable() {
+fn majority_strategy_stays_linearizable() {
     assert_step_survives(Strategy::Majority);
 }
 
 #[test]
-fn primary_stays_linearizable() {
+fn primary_strategy_stays_linearizable() {
     assert_step_survives(Strategy::Primary);
 }
 
 #[test]
-fn split_brain_of_successor_is_found() {
+fn adversary_finds_split_brain_in_successor_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);
     assert_finds(swarm, |config| {
         has_anomaly(&run(config, Strategy::Successor))

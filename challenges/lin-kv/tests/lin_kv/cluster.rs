@@ -20,14 +20,14 @@ use raft::{Disks, Options};
 pub const LATENCY: Duration = ms(10);
 
 /// Duration of a disk sync.
-pub const SYNC: Duration = ms(2);
+pub const SYNC_TIME: Duration = ms(2);
 
 /// Time without faults at the end of a run.
 pub const FAULT_FREE_TAIL: Duration = secs(6);
 
 /// The maximum recovery time after the last fault. It allows for an election timeout, a second timeout after
 /// a split vote, and the round trips.
-pub const RECOVERY: Duration = secs(2);
+pub const MAX_RECOVERY_TIME: Duration = secs(2);
 
 /// Duration of a run.
 pub const TIME_LIMIT: Duration = secs(20);
@@ -49,30 +49,30 @@ pub fn nodes(
     }
 }
 
-/// Returns a simulation of `count` nodes with the given disks and a latency of [`LATENCY`].
-pub fn cluster(seed: Seed, count: usize, disks: &Disks) -> Simulation {
+/// Returns a simulation of `node_count` nodes with the given disks and a latency of [`LATENCY`].
+pub fn cluster(seed: Seed, node_count: usize, disks: &Disks) -> Simulation {
     Simulation::new(seed)
-        .nodes(count, nodes(disks, options()))
+        .nodes(node_count, nodes(disks, options()))
         .latency(Latency::constant(LATENCY))
 }
 
 /// Returns the highest load used in published results for this workload, `--rate 100 --concurrency 10n`, with a
 /// fault-free period at the end.
-pub fn load(count: usize) -> Load {
+pub fn load(node_count: usize) -> Load {
     Load::of(workload::LinKv)
         .rate(100.0)
-        .concurrency(10 * count)
+        .concurrency(10 * node_count)
         .time_limit(TIME_LIMIT)
         .fault_free_tail(FAULT_FREE_TAIL)
 }
 
-/// Runs `count` nodes under faults and asserts that the run is valid and the cluster recovers.
-pub fn run_with_faults(seed: Seed, count: usize, faults: Vec<Schedule>) -> Run {
-    let disks = Disks::new(SYNC);
+/// Runs `node_count` nodes under faults and asserts that the run is valid and the cluster recovers.
+pub fn run_with_faults(seed: Seed, node_count: usize, faults: Vec<Schedule>) -> Run {
+    let disks = Disks::new(SYNC_TIME);
     let simulation = faults
         .into_iter()
-        .fold(cluster(seed, count, &disks), Simulation::nemesis);
-    let run = simulation.run(load(count));
+        .fold(cluster(seed, node_count, &disks), Simulation::nemesis);
+    let run = simulation.run(load(node_count));
     assert_recovered(&run);
     run
 }
@@ -81,8 +81,9 @@ pub fn run_with_faults(seed: Seed, count: usize, faults: Vec<Schedule>) -> Run {
 pub fn assert_recovered(run: &Run) {
     run.assert_valid();
     assert_eq!(run.protocol_violations(), 0);
-    let recovered = TIME_LIMIT - FAULT_FREE_TAIL + RECOVERY;
-    let late_operations = || operations(run).filter(|(invocation, _)| invocation.time >= recovered);
+    let recovered_at = TIME_LIMIT - FAULT_FREE_TAIL + MAX_RECOVERY_TIME;
+    let late_operations =
+        || operations(run).filter(|(invocation, _)| invocation.time >= recovered_at);
     assert!(
         late_operations().count() > 200,
         "too few operations after recovery"
@@ -115,10 +116,10 @@ pub fn is_answered(completion: &Operation) -> bool {
     }
 }
 
-/// Returns the fraction of operations that were answered, among those that began at `from` or later.
-pub fn answered_fraction(run: &Run, from: Duration) -> f64 {
+/// Returns the fraction of operations that were answered, among those that began at `start_time` or later.
+pub fn answered_fraction(run: &Run, start_time: Duration) -> f64 {
     let (mut total, mut answered_count) = (0_u32, 0_u32);
-    for (_, completion) in operations(run).filter(|(invocation, _)| invocation.time >= from) {
+    for (_, completion) in operations(run).filter(|(invocation, _)| invocation.time >= start_time) {
         total += 1;
         answered_count += u32::from(is_answered(completion));
     }
@@ -127,28 +128,28 @@ pub fn answered_fraction(run: &Run, from: Duration) -> f64 {
 
 /// Returns the node that received an operation. A client keeps its node when its process number
 /// changes.
-pub fn node_of(invocation: &Operation, count: usize) -> usize {
+pub fn node_of(invocation: &Operation, node_count: usize) -> usize {
     match invocation.process {
-        Process::Client(id) => id as usize % count,
-        Process::Nemesis => unreachable!("only operations of clients are looked at"),
+        Process::Client(id) => id as usize % node_count,
+        Process::Nemesis => unreachable!("only client operations have a node"),
     }
 }
 
-/// Returns the sorted latencies of the answered operations of type `f`. Includes only operations that began at `from`
-/// or later and whose invocation satisfies `is_selected`.
+/// Returns the sorted latencies of the answered operations of type `f`. Includes only operations that began at
+/// `start_time` or later and whose invocation satisfies `is_selected`.
 pub fn latencies(
     run: &Run,
     f: &str,
-    from: Duration,
+    start_time: Duration,
     is_selected: impl Fn(&Operation) -> bool,
 ) -> Vec<Duration> {
-    let matching = operations(run).filter(|(invocation, completion)| {
+    let selected_operations = operations(run).filter(|(invocation, completion)| {
         invocation.f == f
-            && invocation.time >= from
+            && invocation.time >= start_time
             && is_answered(completion)
             && is_selected(invocation)
     });
-    let mut latencies: Vec<Duration> = matching
+    let mut latencies: Vec<Duration> = selected_operations
         .map(|(invocation, completion)| completion.time - invocation.time)
         .collect();
     latencies.sort_unstable();

@@ -27,63 +27,69 @@ const QUEUE_DELAY: Duration = LATENCY;
 const LEADER: usize = 0;
 
 /// Time by which a leader is elected.
-const ELECTED_BY: Duration = secs(2);
+const ELECTION_DEADLINE: Duration = secs(2);
 
 /// Runs a load so light that most operations do not overlap. Disk writes are instant.
-fn run_light_load(seed: Seed, count: usize) -> Run {
+fn run_light_load(seed: Seed, node_count: usize) -> Run {
     let run = Simulation::new(seed)
-        .nodes(count, nodes(&Disks::default(), options()))
+        .nodes(node_count, nodes(&Disks::default(), options()))
         .latency(Latency::constant(LATENCY))
         // All clients share one key, so that every node receives reads.
         .run(
-            load(count)
+            load(node_count)
                 .rate(4.0)
-                .concurrency(2 * count)
+                .concurrency(2 * node_count)
                 .time_limit(secs(90)),
         );
     run.assert_valid();
-    assert_eq!(answered_fraction(&run, ELECTED_BY), 1.0);
+    assert_eq!(answered_fraction(&run, ELECTION_DEADLINE), 1.0);
     run
 }
 
 /// Asserts that operations of type `f` at the selected nodes take at least `expected`, and that the latency at quantile
-/// `share` is at most `expected` plus the queue delay.
+/// `quantile` is at most `expected` plus the queue delay.
 #[track_caller]
 fn assert_latency(
     run: &Run,
     f: &str,
-    (share, expected): (f64, Duration),
+    (quantile, expected): (f64, Duration),
     is_selected_node: impl Fn(usize) -> bool,
-    count: usize,
+    node_count: usize,
 ) {
-    let latencies = latencies(run, f, ELECTED_BY, |invocation| {
-        is_selected_node(node_of(invocation, count))
+    let latencies = latencies(run, f, ELECTION_DEADLINE, |invocation| {
+        is_selected_node(node_of(invocation, node_count))
     });
     assert!(latencies.len() > 3, "too few {f} operations");
-    let shortest = latencies[0];
+    let min_latency = latencies[0];
     assert!(
-        shortest + TOLERANCE >= expected,
-        "a {f} took only {shortest:?}"
+        min_latency + TOLERANCE >= expected,
+        "a {f} took only {min_latency:?}"
     );
     assert!(
-        shortest <= expected + TOLERANCE,
-        "no {f} took less than {shortest:?}"
+        min_latency <= expected + TOLERANCE,
+        "no {f} took less than {min_latency:?}"
     );
-    let longest = latencies[(latencies.len() as f64 * share) as usize - 1];
+    let quantile_latency = latencies[(latencies.len() as f64 * quantile) as usize - 1];
     assert!(
-        longest <= expected + QUEUE_DELAY + TOLERANCE,
-        "a {f} took {longest:?}"
+        quantile_latency <= expected + QUEUE_DELAY + TOLERANCE,
+        "a {f} took {quantile_latency:?}"
     );
 }
 
 /// A leader sends the entry, or a round of heartbeats for a read, and waits for the replies.
 #[test]
-fn operation_at_leader_takes_one_round_trip() {
+fn leader_operation_takes_one_round_trip() {
     for_each_seed(|seed| {
-        for count in [3, 5] {
-            let run = run_light_load(seed, count);
+        for node_count in [3, 5] {
+            let run = run_light_load(seed, node_count);
             for f in ["read", "write", "cas"] {
-                assert_latency(&run, f, (1.0, ROUND_TRIP), |node| node == LEADER, count);
+                assert_latency(
+                    &run,
+                    f,
+                    (1.0, ROUND_TRIP),
+                    |node| node == LEADER,
+                    node_count,
+                );
             }
         }
     });
@@ -93,18 +99,18 @@ fn operation_at_leader_takes_one_round_trip() {
 /// follower's request for a read index also confirms the leader's authority. A read takes longer while a write is in
 /// progress.
 #[test]
-fn operation_at_follower_of_three_nodes_takes_one_round_trip() {
+fn follower_operation_takes_one_round_trip_with_three_nodes() {
     for_each_seed(|seed| {
         let run = run_light_load(seed, 3);
-        for (f, share) in [("read", 0.6), ("write", 1.0), ("cas", 1.0)] {
-            assert_latency(&run, f, (share, ROUND_TRIP), |node| node != LEADER, 3);
+        for (f, quantile) in [("read", 0.6), ("write", 1.0), ("cas", 1.0)] {
+            assert_latency(&run, f, (quantile, ROUND_TRIP), |node| node != LEADER, 3);
         }
     });
 }
 
 /// With five nodes, the leader needs an acknowledgement from a second follower before it replies.
 #[test]
-fn operation_at_follower_of_five_nodes_takes_two_round_trips() {
+fn follower_operation_takes_two_round_trips_with_five_nodes() {
     for_each_seed(|seed| {
         let run = run_light_load(seed, 5);
         for f in ["read", "write", "cas"] {

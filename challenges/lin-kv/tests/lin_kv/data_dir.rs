@@ -13,7 +13,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 }
 
 #[test]
-fn damage_loses_no_acknowledged_write() {
+fn corruption_never_loses_acknowledged_writes() {
     let dir = DataDir::empty(node);
     let writes = [1, 2].map(|key| json!({"type": "write", "key": key, "value": 10 * key}));
     dir.run_requests(&writes).expect("a new directory");
@@ -24,7 +24,7 @@ fn damage_loses_no_acknowledged_write() {
 
 /// The log in the fixture directory contains only a snapshot.
 #[test]
-fn directory_of_earlier_release_opens_and_is_then_protected() {
+fn legacy_directory_opens_and_gains_corruption_detection() {
     let dir = DataDir::from_earlier_release(node);
     let reads = [json!({"type": "read", "key": 1})];
     assert_eq!(
@@ -35,6 +35,6 @@ fn directory_of_earlier_release_opens_and_is_then_protected() {
 }
 
 #[test]
-fn second_process_on_one_directory_exits() {
+fn second_process_exits_if_the_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_lin-kv"));
 }

@@ -9,7 +9,8 @@ use raft::Disks;
 use tokio::time::sleep;
 
 use crate::cluster::{
-    LATENCY, RECOVERY, SYNC, assert_recovered, cluster, latencies, load, nodes, options,
+    LATENCY, MAX_RECOVERY_TIME, SYNC_TIME, assert_recovered, cluster, latencies, load, nodes,
+    options,
 };
 
 /// The leader persists an entry before sending it, and a follower persists it before replying. A change
@@ -17,16 +18,19 @@ use crate::cluster::{
 #[test]
 fn change_is_acknowledged_after_two_syncs() {
     for_each_seed(|seed| {
-        let sync = ms(30);
-        for (count, syncs) in [(1, 1), (3, 2)] {
+        let sync_time = ms(30);
+        for (node_count, sync_count) in [(1, 1), (3, 2)] {
             let run = Simulation::new(seed)
-                .nodes(count, nodes(&Disks::new(sync), options()))
-                .run(load(count).concurrency(2 * count).rate(10.0));
+                .nodes(node_count, nodes(&Disks::new(sync_time), options()))
+                .run(load(node_count).concurrency(2 * node_count).rate(10.0));
             run.assert_valid();
-            let latencies = |f| latencies(&run, f, RECOVERY, |_| true);
+            let latencies = |f| latencies(&run, f, MAX_RECOVERY_TIME, |_| true);
             for f in ["write", "cas"] {
-                let shortest = latencies(f)[0];
-                assert!(shortest >= syncs * sync - ms(1), "a {f} took {shortest:?}");
+                let min_latency = latencies(f)[0];
+                assert!(
+                    min_latency >= sync_count * sync_time - ms(1),
+                    "a {f} took {min_latency:?}"
+                );
             }
             assert!(latencies("read")[0] <= ms(1));
         }
@@ -37,9 +41,9 @@ fn change_is_acknowledged_after_two_syncs() {
 /// takes longer than an election timeout, and operations in progress succeed.
 #[test]
 fn slow_disks_do_not_depose_the_leader() {
-    for sync in [ms(500), ms(1000)] {
+    for sync_time in [ms(500), ms(1000)] {
         for_each_seed(|seed| {
-            let disks = Disks::new(SYNC);
+            let disks = Disks::new(SYNC_TIME);
             let slow_disks = disks.clone();
             let mut options = options();
             // Raise the timeout, because each request waits for several slow syncs.
@@ -49,7 +53,7 @@ fn slow_disks_do_not_depose_the_leader() {
                 .latency(Latency::constant(LATENCY))
                 .script(async move |_| {
                     sleep(secs(3)).await;
-                    slow_disks.set_sync_time(sync);
+                    slow_disks.set_sync_time(sync_time);
                     std::future::pending().await
                 })
                 .record_all_messages()
@@ -62,8 +66,11 @@ fn slow_disks_do_not_depose_the_leader() {
                 pre_votes.next().is_some_and(|event| event.time < secs(2)),
                 "the first election was not recorded"
             );
-            let later = pre_votes.find(|event| event.time > secs(3));
-            assert!(later.is_none(), "a server asked for an election: {later:?}");
+            let late_pre_vote = pre_votes.find(|event| event.time > secs(3));
+            assert!(
+                late_pre_vote.is_none(),
+                "a server asked for an election: {late_pre_vote:?}"
+            );
         });
     }
 }
@@ -71,20 +78,23 @@ fn slow_disks_do_not_depose_the_leader() {
 /// A crash between a write and its sync keeps a prefix of the written bytes.
 #[test]
 fn acknowledged_changes_survive_torn_writes() {
-    let (unsynced, torn) = (AtomicU64::new(0), AtomicU64::new(0));
+    let (unsynced_count, torn_count) = (AtomicU64::new(0), AtomicU64::new(0));
     for_each_seed(|seed| {
         // Use slow disks, so that more crashes occur during a write.
-        let disks = Disks::new(10 * SYNC);
+        let disks = Disks::new(10 * SYNC_TIME);
         let kills = Kill::of(Target::Minority).every(secs(1));
         let run = cluster(seed, 3, &disks).nemesis(kills).run(load(3));
         assert_recovered(&run);
         assert!(disks.losses().crashes > 0, "no node was killed");
-        unsynced.fetch_add(disks.losses().unsynced, Ordering::Relaxed);
-        torn.fetch_add(disks.losses().torn, Ordering::Relaxed);
+        unsynced_count.fetch_add(disks.losses().unsynced, Ordering::Relaxed);
+        torn_count.fetch_add(disks.losses().torn, Ordering::Relaxed);
     });
     // Skip these checks when only one seed runs, because a single run may produce no torn write.
     if std::env::var_os("EDDY_SEED").is_none() {
-        assert!(unsynced.into_inner() > 0, "no crash lost unsynced bytes");
-        assert!(torn.into_inner() > 0, "no crash tore a write");
+        assert!(
+            unsynced_count.into_inner() > 0,
+            "no crash lost unsynced bytes"
+        );
+        assert!(torn_count.into_inner() > 0, "no crash tore a write");
     }
 }

@@ -12,10 +12,10 @@ const ELECTION_TIME: std::time::Duration = ms(90);
 
 /// Under `make sim`, the search also duplicates a message.
 #[test]
-fn write_and_read_are_linearizable_in_every_order() {
+fn write_and_read_are_linearizable_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
     let scope = scope.or_in_sim(|scope| scope.duplicates(1));
-    let explored = explore(&scope, |order| {
+    let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::LinKv)
             .client(0, ["write [0 1]"])
             .client(1, ["read [0 nil]"]);
@@ -23,7 +23,11 @@ fn write_and_read_are_linearizable_in_every_order() {
         options.raft.election_timeout = ms(30)..ms(60);
         options.raft.heartbeat_interval = ms(10);
         let nodes = nodes(&Disks::default(), options);
-        order.simulation().nodes(3, nodes).run(load).assert_safe();
+        schedule
+            .simulation()
+            .nodes(3, nodes)
+            .run(load)
+            .assert_safe();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

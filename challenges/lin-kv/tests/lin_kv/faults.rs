@@ -15,21 +15,21 @@ use rand::seq::SliceRandom;
 use tokio::time::sleep;
 
 use crate::cluster::{
-    FAULT_FREE_TAIL, SYNC, TIME_LIMIT, answered_fraction, assert_recovered, cluster, load, node_of,
-    nodes, operations, options, print_metrics, run_with_faults,
+    FAULT_FREE_TAIL, SYNC_TIME, TIME_LIMIT, answered_fraction, assert_recovered, cluster, load,
+    node_of, nodes, operations, options, print_metrics, run_with_faults,
 };
 
 /// Every directed link is cut once, and two cuts are active at a time.
 #[test]
-fn one_way_cuts_leave_the_cluster_available() {
+fn cluster_stays_available_under_one_way_partitions() {
     for_each_seed(|seed| {
         let pairs = (0..5).flat_map(|receiver| (0..5).map(move |sender| (receiver, sender)));
         let mut links: Vec<_> = pairs
             .filter(|(receiver, sender)| receiver != sender)
             .collect();
         links.shuffle(&mut seed.stream("links"));
-        let pause = (TIME_LIMIT - FAULT_FREE_TAIL) / links.len() as u32;
-        let run = cluster(seed, 5, &Disks::new(SYNC))
+        let cut_interval = (TIME_LIMIT - FAULT_FREE_TAIL) / links.len() as u32;
+        let run = cluster(seed, 5, &Disks::new(SYNC_TIME))
             .script(async move |network| {
                 let mut cuts = VecDeque::new();
                 for (receiver, sender) in links {
@@ -37,7 +37,7 @@ fn one_way_cuts_leave_the_cluster_available() {
                     if cuts.len() > 2 {
                         cuts.pop_front();
                     }
-                    sleep(pause).await;
+                    sleep(cut_interval).await;
                 }
             })
             .run(load(5));
@@ -49,12 +49,12 @@ fn one_way_cuts_leave_the_cluster_available() {
 }
 
 #[test]
-fn acknowledged_changes_survive_repeated_kills_of_a_minority() {
-    for count in [3, 5] {
+fn acknowledged_changes_survive_repeated_minority_kills() {
+    for node_count in [3, 5] {
         for_each_seed(|seed| {
             let kills = Kill::of(Target::Minority).every(secs(2));
-            let run = run_with_faults(seed, count, vec![kills]);
-            print_metrics(&format!("kill, {count} nodes"), &run);
+            let run = run_with_faults(seed, node_count, vec![kills]);
+            print_metrics(&format!("kill, {node_count} nodes"), &run);
             assert!(run.kills() > 0, "no node was killed");
             assert!(answered_fraction(&run, Duration::ZERO) > 0.7);
         });
@@ -102,9 +102,9 @@ fn clock_skew_has_no_effect() {
 
 /// Injects all faults at once. Logs are compacted so often that servers need snapshots to catch up.
 #[test]
-fn all_faults_at_once_preserve_linearizability() {
+fn combined_faults_preserve_linearizability() {
     let total = for_each_seed(|seed| {
-        let disks = Disks::new(SYNC);
+        let disks = Disks::new(SYNC_TIME);
         let mut options = options();
         options.log_bytes_min = 10_000;
         options.raft.message_bytes_max = 1_000;
@@ -139,10 +139,10 @@ fn all_faults_at_once_preserve_linearizability() {
 /// A node without a leader returns a definite error before the client times out, so
 /// the client may retry elsewhere.
 #[test]
-fn isolated_node_fails_operations_definitely_and_in_time() {
+fn isolated_node_returns_definite_errors_before_client_timeout() {
     for_each_seed(|seed| {
         let cut_at = secs(5);
-        let run = cluster(seed, 3, &Disks::new(SYNC))
+        let run = cluster(seed, 3, &Disks::new(SYNC_TIME))
             .script(async move |network| {
                 sleep(cut_at).await;
                 let _cut = network.cut(&[2], &[0, 1]);
@@ -151,17 +151,20 @@ fn isolated_node_fails_operations_definitely_and_in_time() {
             .run(load(3));
         run.assert_valid();
         // Until this time, requests that the node forwarded to the leader have an unknown outcome.
-        let noticed_at = cut_at + REQUEST_TIMEOUT;
-        let mut refused = 0;
+        let cut_detected_at = cut_at + REQUEST_TIMEOUT;
+        let mut refused_count = 0;
         for (invocation, completion) in operations(&run) {
-            if node_of(invocation, 3) == 2 && invocation.time > noticed_at {
+            if node_of(invocation, 3) == 2 && invocation.time > cut_detected_at {
                 assert_eq!(completion.kind, Kind::Fail, "{completion:?}");
                 let latency = completion.time - invocation.time;
                 assert!(latency < secs(1), "{completion:?}");
-                refused += 1;
+                refused_count += 1;
             }
         }
-        assert!(refused > 50, "too few operations met the cut: {refused}");
+        assert!(
+            refused_count > 50,
+            "too few operations ran during the partition: {refused_count}"
+        );
         assert!(run.net().dropped > 0);
     });
 }

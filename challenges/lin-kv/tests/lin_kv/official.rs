@@ -7,22 +7,22 @@ use eddy_bench::simulation::{for_each_seed, ms, secs};
 use raft::Disks;
 
 use crate::cluster::{
-    LATENCY, RECOVERY, SYNC, answered_fraction, assert_recovered, cluster, latencies, load,
-    operations, print_metrics, run_with_faults,
+    LATENCY, MAX_RECOVERY_TIME, SYNC_TIME, answered_fraction, assert_recovered, cluster, latencies,
+    load, operations, print_metrics, run_with_faults,
 };
 
 #[test]
-fn operations_without_faults_take_little_more_than_a_round_trip() {
+fn fault_free_latency_and_message_count_stay_within_bounds() {
     // The leader and a follower each sync once, and each may first wait for its previous sync.
-    let slack = 4 * SYNC;
-    for (count, round_trips, messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
+    let slack = 4 * SYNC_TIME;
+    for (node_count, round_trips, messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
         for_each_seed(|seed| {
-            let run = run_with_faults(seed, count, vec![]);
-            print_metrics(&format!("{count} nodes"), &run);
-            assert_eq!(answered_fraction(&run, RECOVERY), 1.0);
+            let run = run_with_faults(seed, node_count, vec![]);
+            print_metrics(&format!("{node_count} nodes"), &run);
+            assert_eq!(answered_fraction(&run, MAX_RECOVERY_TIME), 1.0);
             assert!(run.messages_per_op() < messages_per_op);
             for f in ["read", "write", "cas"] {
-                let latencies = latencies(&run, f, RECOVERY, |_| true);
+                let latencies = latencies(&run, f, MAX_RECOVERY_TIME, |_| true);
                 let latency_at =
                     |quantile: f64| latencies[(latencies.len() as f64 * quantile) as usize];
                 let expected = 2 * round_trips * LATENCY + slack;
@@ -58,10 +58,10 @@ fn partitions() -> Schedule {
 /// most half of the nodes. The other nodes continue once they have a leader.
 #[test]
 fn majority_stays_available_under_partitions() {
-    for count in [3, 5] {
+    for node_count in [3, 5] {
         for_each_seed(|seed| {
-            let run = run_with_faults(seed, count, vec![partitions()]);
-            print_metrics(&format!("{count} nodes, partitions"), &run);
+            let run = run_with_faults(seed, node_count, vec![partitions()]);
+            print_metrics(&format!("{node_count} nodes, partitions"), &run);
             assert!(run.net().dropped > 0, "the partition never cut anything");
             assert!(answered_fraction(&run, Duration::ZERO) > 0.7);
             for f in ["read", "write"] {
@@ -75,7 +75,7 @@ fn majority_stays_available_under_partitions() {
 #[test]
 fn every_operation_completes_within_a_second() {
     for_each_seed(|seed| {
-        let disks = Disks::new(SYNC);
+        let disks = Disks::new(SYNC_TIME);
         let run = cluster(seed, 5, &disks).nemesis(partitions()).run(load(5));
         assert_recovered(&run);
         assert!(run.net().dropped > 0, "the partition never cut anything");
@@ -91,14 +91,17 @@ fn every_operation_completes_within_a_second() {
 #[test]
 fn same_seed_gives_same_messages() {
     let run = |seed: u64| {
-        let disks = Disks::new(SYNC);
+        let disks = Disks::new(SYNC_TIME);
         cluster(seed.into(), 3, &disks)
             .nemesis(partitions())
             .record_all_messages()
             .run(load(3).time_limit(secs(8)))
     };
-    let (one, other) = (run(7), run(7));
-    assert!(one.net().dropped > 0, "the partition never cut anything");
-    assert!(one.journal().events() == other.journal().events());
-    assert!(one.journal().events() != run(8).journal().events());
+    let (first_run, second_run) = (run(7), run(7));
+    assert!(
+        first_run.net().dropped > 0,
+        "the partition never cut anything"
+    );
+    assert!(first_run.journal().events() == second_run.journal().events());
+    assert!(first_run.journal().events() != run(8).journal().events());
 }

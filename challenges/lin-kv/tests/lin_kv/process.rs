@@ -34,23 +34,23 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
     replies
 }
 
-const WRITE: &str = r#""type":"write","key":1,"value":5"#;
-const READ: &str = r#""type":"read","key":1"#;
+const WRITE_REQUEST: &str = r#""type":"write","key":1,"value":5"#;
+const READ_REQUEST: &str = r#""type":"read","key":1"#;
 
 /// When one harness process runs several tests in a row, the tests must be independent, as with Maelstrom's
 /// `--test-count 2`.
 #[test]
-fn second_process_without_data_dir_finds_no_earlier_log() {
-    assert!(run(None, &[WRITE])[1].contains("write_ok"));
-    let read = &run(None, &[READ])[1];
-    assert!(read.contains(r#""code":20"#), "{read}");
+fn process_without_data_dir_starts_with_an_empty_log() {
+    assert!(run(None, &[WRITE_REQUEST])[1].contains("write_ok"));
+    let read_reply = &run(None, &[READ_REQUEST])[1];
+    assert!(read_reply.contains(r#""code":20"#), "{read_reply}");
 }
 
 #[test]
 fn restarted_process_recovers_its_log_from_data_dir() {
     let temp = tempfile::tempdir().expect("a temporary directory");
     let data_dir = temp.path().join("node-data/n1");
-    assert!(run(Some(&data_dir), &[WRITE])[1].contains("write_ok"));
-    let read = &run(Some(&data_dir), &[READ])[1];
-    assert!(read.contains(r#""value":5"#), "{read}");
+    assert!(run(Some(&data_dir), &[WRITE_REQUEST])[1].contains("write_ok"));
+    let read_reply = &run(Some(&data_dir), &[READ_REQUEST])[1];
+    assert!(read_reply.contains(r#""value":5"#), "{read_reply}");
 }

@@ -23,15 +23,15 @@ fn load() -> Load {
 }
 
 #[test]
-fn cluster_recovers_from_every_outage_within_the_bounds() {
-    for count in [3, 5] {
+fn cluster_recovers_from_every_outage_in_time() {
+    for node_count in [3, 5] {
         let bounds = Bounds {
             recovery: secs(3),
             failover: secs(4),
         };
         let cluster = |seed| {
             let disks = Disks::new(ms(1));
-            Simulation::new(seed).nodes(count, move |cx: &Context| {
+            Simulation::new(seed).nodes(node_count, move |cx: &Context| {
                 node(cx, disks.open(cx.id(), &mut cx.rng()))
             })
         };
@@ -40,12 +40,12 @@ fn cluster_recovers_from_every_outage_within_the_bounds() {
 }
 
 #[test]
-fn each_node_can_lose_its_disk_in_turn() {
+fn cluster_survives_rolling_disk_loss() {
     assert_survives_loss_of_each_disk(node, load);
 }
 
 #[test]
-fn cluster_stays_safe_when_a_member_of_the_only_quorum_loses_its_disk() {
+fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_loss_in_the_only_quorum(node, load);
 }
 

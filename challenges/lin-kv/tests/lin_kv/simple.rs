@@ -30,17 +30,17 @@ fn run_until_recovered(config: &Configuration) -> Run {
 }
 
 #[test]
-fn adversary_breaks_neither_linearizability_nor_recovery() {
+fn stays_linearizable_and_recovers_under_the_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, run_until_recovered);
 }
 
 #[test]
-fn random_faults_break_neither_linearizability_nor_recovery() {
+fn stays_linearizable_and_recovers_under_random_faults() {
     swarm().for_each(5, |config| run_until_recovered(config).assert_safe());
 }
 
 #[test]
-fn small_raft_is_an_alias() {
+fn small_raft_is_an_alias_for_the_simple_strategy() {
     let parsed = Strategy::from_str("small-raft", false);
     assert_eq!(parsed, Ok(Strategy::Simple));
     assert_eq!(parsed, Ok(Strategy::SmallRaft));

@@ -11,7 +11,7 @@ use glomers::Context;
 use lin_kv::Strategy;
 use raft::Disks;
 
-use crate::cluster::{LATENCY, SYNC, is_answered, load, node_of, operations, options};
+use crate::cluster::{LATENCY, SYNC_TIME, is_answered, load, node_of, operations, options};
 
 const NO_FAULTS: &str = "";
 
@@ -41,7 +41,7 @@ const MAJORITY_CRASH: &str = r#"
 "#;
 
 fn run(strategy: Strategy, seed: Seed, latency: Duration, commands: &str) -> Run {
-    let disks = Disks::new(SYNC);
+    let disks = Disks::new(SYNC_TIME);
     let names = ["n0", "n1", "n2"].map(str::to_owned);
     Simulation::new(seed)
         .latency(Latency::constant(latency))
@@ -71,14 +71,14 @@ fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
 }
 
 #[test]
-fn copies_serve_stale_reads_even_without_faults() {
+fn copies_strategy_serves_stale_reads_even_without_faults() {
     for_seeds(1, |seed| {
         assert_not_linearizable(&run(Strategy::Copies, seed, ms(100), NO_FAULTS))
     });
 }
 
 #[test]
-fn primary_answers_nothing_while_it_is_dead() {
+fn primary_strategy_is_unavailable_while_the_primary_is_down() {
     for_seeds(1, |seed| {
         run(Strategy::Primary, seed, LATENCY, PARTITION).assert_valid();
         let run = run(Strategy::Primary, seed, LATENCY, CRASH);
@@ -87,33 +87,36 @@ fn primary_answers_nothing_while_it_is_dead() {
 }
 
 #[test]
-fn successor_survives_a_crash_but_not_a_partition() {
+fn successor_strategy_survives_a_crash_but_not_a_partition() {
     for_seeds(1, |seed| {
-        let after_crash = run(Strategy::Successor, seed, LATENCY, CRASH);
-        after_crash.assert_valid();
-        assert!(answered_fraction(&after_crash, secs(5), secs(7)) > 0.9);
+        let crash_run = run(Strategy::Successor, seed, LATENCY, CRASH);
+        crash_run.assert_valid();
+        assert!(answered_fraction(&crash_run, secs(5), secs(7)) > 0.9);
         assert_not_linearizable(&run(Strategy::Successor, seed, LATENCY, PARTITION));
     });
 }
 
 #[test]
-fn majority_and_one_file_raft_survive_a_crash_and_a_partition() {
+fn majority_and_simple_strategies_survive_a_crash_and_a_partition() {
     for strategy in [Strategy::Majority, Strategy::Simple] {
         for_seeds(1, |seed| {
             for commands in [CRASH, PARTITION] {
                 let run = run(strategy, seed, LATENCY, commands);
                 run.assert_valid();
-                let during_fault = answered_fraction(&run, secs(5), secs(7));
-                assert!(during_fault > 0.9, "{strategy:?}: {during_fault}");
-                let after_fault = answered_fraction(&run, secs(9), secs(12));
-                assert_eq!(after_fault, 1.0, "{strategy:?}");
+                let fraction_during_fault = answered_fraction(&run, secs(5), secs(7));
+                assert!(
+                    fraction_during_fault > 0.9,
+                    "{strategy:?}: {fraction_during_fault}"
+                );
+                let fraction_after_fault = answered_fraction(&run, secs(9), secs(12));
+                assert_eq!(fraction_after_fault, 1.0, "{strategy:?}");
             }
         });
     }
 }
 
 #[test]
-fn majority_restart_loses_data_in_one_file_raft_but_not_in_raft() {
+fn majority_restart_loses_data_unless_the_log_is_persistent() {
     for_seeds(1, |seed| {
         assert_not_linearizable(&run(Strategy::Simple, seed, LATENCY, MAJORITY_CRASH));
         run(Strategy::Raft, seed, LATENCY, MAJORITY_CRASH).assert_valid();

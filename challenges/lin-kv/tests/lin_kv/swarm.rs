@@ -35,8 +35,8 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         .nodes(config.nodes, make_node)
         .note(note);
     // Use an even number of clients per node, so that half of each node's clients only read.
-    let clients = 2 * config.nodes * rng.random_range(1..=5);
-    simulation.run(config.load().concurrency(clients))
+    let client_count = 2 * config.nodes * rng.random_range(1..=5);
+    simulation.run(config.load().concurrency(client_count))
 }
 
 /// Disks lose unsynced bytes. The log and message size limits are low, so that snapshots are frequent and need several
@@ -53,7 +53,7 @@ fn same_seed_gives_same_messages() {
 
 /// The leader changes often, and n2 finds an empty disk after every restart.
 #[test]
-fn node_that_keeps_losing_its_disk_preserves_linearizability() {
+fn repeated_disk_loss_preserves_linearizability() {
     for_seeds(4, |seed| {
         let disks = Disks::new(ms(0));
         let make_node = move |cx: &Context| {

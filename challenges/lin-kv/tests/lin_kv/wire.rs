@@ -8,7 +8,7 @@ use tokio::task::LocalSet;
 use crate::cluster::options;
 
 /// Sends requests to a single node, one after the other, and returns the bodies of the replies.
-pub fn exchange(bodies: &[&str]) -> Vec<String> {
+pub fn send_requests(bodies: &[&str]) -> Vec<String> {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build();
     let scenario = async {
@@ -35,7 +35,7 @@ pub fn exchange(bodies: &[&str]) -> Vec<String> {
 
 #[test]
 fn integers_of_any_size_are_stored_and_compared_exactly() {
-    let replies = exchange(&[
+    let replies = send_requests(&[
         r#""type":"write","key":36893488147419103232,"value":18446744073709551616"#,
         r#""type":"read","key":36893488147419103232"#,
         r#""type":"read","key":36893488147419103233"#,
@@ -58,7 +58,7 @@ fn integers_of_any_size_are_stored_and_compared_exactly() {
 
 #[test]
 fn values_of_any_type_are_compared_as_json() {
-    let replies = exchange(&[
+    let replies = send_requests(&[
         r#""type":"write","key":"k","value":{"a":[1,null],"b":"x"}"#,
         r#""type":"cas","key":"k","from":{"b":"x", "a":[1, null]},"to":null"#,
         r#""type":"cas","key":"k","from":0,"to":1"#,

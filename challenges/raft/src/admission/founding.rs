@@ -19,20 +19,20 @@ use super::standing::{DiskId, Founders};
 /// founder later loses its disk and restarts, it cannot appear to have started together with a server that missed the
 /// bootstrap. A longer window would delay a bootstrap with missing servers, and a shorter one would more often prevent
 /// such a bootstrap.
-const START_INTERVALS: u32 = 3;
+const START_WINDOW_INTERVALS: u32 = 3;
 
 /// A report of an empty disk expires after this many intervals. Empty servers retry their pre-vote well within this
 /// time. Without a limit, a server that was partitioned during the bootstrap could count servers as empty long after
 /// they have stored data.
-const SIGHTING_INTERVALS: u32 = 25;
+const EMPTY_REPORT_TTL_INTERVALS: u32 = 25;
 
 /// An empty server's view of the other empty servers.
-pub(super) struct Founding<P> {
+pub(super) struct Bootstrap<P> {
     /// The number of servers in the cluster.
     cluster_size: usize,
     interval: Duration,
     disks: Founders,
-    sightings: BTreeMap<NodeId, Sighting>,
+    empty_reports: BTreeMap<NodeId, EmptyReport>,
     /// The time at which this server first saw a quorum of empty servers that started together.
     quorum_since: Option<Duration>,
     /// The latest pre-vote reply of each server.
@@ -40,18 +40,18 @@ pub(super) struct Founding<P> {
 }
 
 /// The latest evidence that another server's disk is empty.
-struct Sighting {
-    at: Duration,
+struct EmptyReport {
+    received_at: Duration,
     started_together: bool,
 }
 
-impl<P> Founding<P> {
+impl<P> Bootstrap<P> {
     pub(super) fn new(cluster_size: usize, interval: Duration) -> Self {
         Self {
             cluster_size,
             interval,
             disks: Founders::new(),
-            sightings: BTreeMap::new(),
+            empty_reports: BTreeMap::new(),
             quorum_since: None,
             buffered_replies: BTreeMap::new(),
         }
@@ -60,17 +60,17 @@ impl<P> Founding<P> {
     /// Records the disk of an empty server.
     pub(super) fn record_disk(&mut self, server: &NodeId, disk: DiskId) {
         if self.disks.insert(server.clone(), disk) != Some(disk) {
-            self.sightings.remove(server);
+            self.empty_reports.remove(server);
         }
     }
 
     /// Records that `server` was empty at some time after the local server got its current disk.
-    pub(super) fn record_sighting(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
-        let sighting = Sighting {
-            at: now,
+    pub(super) fn record_empty_report(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
+        let report = EmptyReport {
+            received_at: now,
             started_together: now.abs_diff(uptime) < self.start_window(),
         };
-        self.sightings.insert(server.clone(), sighting);
+        self.empty_reports.insert(server.clone(), report);
     }
 
     pub(super) fn disk_of(&self, server: &NodeId) -> Option<DiskId> {
@@ -86,17 +86,18 @@ impl<P> Founding<P> {
     }
 
     /// Returns the other founders, or `None` if the cluster may not bootstrap yet.
-    pub(super) fn conclude(&mut self, now: Duration) -> Option<Founders> {
-        let lifetime = self.interval * SIGHTING_INTERVALS;
-        self.sightings.retain(|_, it| now < it.at + lifetime);
-        if self.sightings.len() + 1 == self.cluster_size {
+    pub(super) fn poll_founders(&mut self, now: Duration) -> Option<Founders> {
+        let lifetime = self.interval * EMPTY_REPORT_TTL_INTERVALS;
+        self.empty_reports
+            .retain(|_, report| now < report.received_at + lifetime);
+        if self.empty_reports.len() + 1 == self.cluster_size {
             return Some(self.disks.clone());
         }
         let mut founders = self.disks.clone();
         founders.retain(|server, _| {
-            self.sightings
+            self.empty_reports
                 .get(server)
-                .is_some_and(|it| it.started_together)
+                .is_some_and(|report| report.started_together)
         });
         let is_quorum = self.is_quorum(founders.len());
         self.quorum_since = is_quorum.then(|| self.quorum_since.unwrap_or(now));
@@ -111,7 +112,7 @@ impl<P> Founding<P> {
     /// Returns whether a quorum of empty servers must wait for all other servers, because its members did not start
     /// together.
     pub(super) fn needs_all_servers(&self) -> bool {
-        self.quorum_since.is_none() && self.is_quorum(self.sightings.len())
+        self.quorum_since.is_none() && self.is_quorum(self.empty_reports.len())
     }
 
     fn is_quorum(&self, other_count: usize) -> bool {
@@ -119,6 +120,6 @@ impl<P> Founding<P> {
     }
 
     fn start_window(&self) -> Duration {
-        self.interval * START_INTERVALS
+        self.interval * START_WINDOW_INTERVALS
     }
 }

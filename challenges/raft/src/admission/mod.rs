@@ -24,18 +24,18 @@ use std::time::Duration;
 
 use glomers::NodeId;
 
-use self::founding::Founding;
+use self::founding::Bootstrap;
 pub use self::note::{Note, Report};
 use self::roll_call::RollCall;
 pub use self::standing::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::{Term, Voters};
 
 /// Explains why an empty server does not bootstrap a cluster even though it can reach a quorum of empty servers.
-const NEEDS_ALL: &str = "this node has no data, and neither have the nodes that respond. They did not start \
+const NEEDS_ALL_SERVERS_MESSAGE: &str = "this node has no data, and neither have the nodes that respond. They did not start \
     together, so another node may have data. Start all nodes, or, if the cluster is new, restart these together";
 
 /// Explains why an empty server does not participate in an existing cluster yet.
-const NEEDS_REPORTS: &str = "this node has no data, but its cluster has started before. It waits for a quorum \
+const NEEDS_REPORTS_MESSAGE: &str = "this node has no data, but its cluster has started before. It waits for a quorum \
     of other nodes, including their leader";
 
 /// A server that runs an election protocol with terms, pre-votes and votes.
@@ -96,10 +96,10 @@ pub struct Admission<S: Participant> {
     id: NodeId,
     first_voters: Voters,
     state: AdmissionState,
-    founding: Founding<S::Packet>,
+    bootstrap: Bootstrap<S::Packet>,
     roll_call: RollCall,
     /// Founders that may not have learned of the bootstrap yet.
-    uninformed: BTreeSet<NodeId>,
+    uninformed_founders: BTreeSet<NodeId>,
     /// Responses to roll calls that have not been sent yet.
     responses: BTreeMap<NodeId, Note>,
     /// The time of the latest call of [`tick`](Self::tick).
@@ -110,17 +110,17 @@ pub struct Admission<S: Participant> {
 impl<S: Participant> Admission<S> {
     /// Creates the filter of a server that has just started.
     ///
-    /// `stored` is the admission state on the server's disk, if any. Otherwise a new disk ID is derived from `seed`,
-    /// which must differ on every start. `interval` should exceed a typical round trip.
+    /// `stored_state` is the admission state on the server's disk, if any. Otherwise a new disk ID is derived from
+    /// `seed`, which must differ on every start. `interval` should exceed a typical round trip.
     pub fn new(
         server: &S,
         id: NodeId,
         first_voters: &[NodeId],
-        stored: Option<AdmissionState>,
+        stored_state: Option<AdmissionState>,
         seed: u64,
         interval: Duration,
     ) -> Self {
-        let state = stored.unwrap_or_else(|| {
+        let state = stored_state.unwrap_or_else(|| {
             // Earlier releases stored no admission state, so a nonzero term is the only evidence that the server was a
             // member.
             let status = if server.report().term > 0 || first_voters == [id.clone()] {
@@ -137,9 +137,9 @@ impl<S: Participant> Admission<S> {
             id,
             first_voters: first_voters.into(),
             state,
-            founding: Founding::new(first_voters.len(), interval),
+            bootstrap: Bootstrap::new(first_voters.len(), interval),
             roll_call: RollCall::new(interval),
-            uninformed: BTreeSet::new(),
+            uninformed_founders: BTreeSet::new(),
             responses: BTreeMap::new(),
             now: Duration::ZERO,
             log_message: None,
@@ -162,8 +162,11 @@ impl<S: Participant> Admission<S> {
     /// waiting for an ordinary first election.
     pub fn obstacle(&self) -> Option<&'static str> {
         match self.state.status {
-            Status::New => self.founding.needs_all_servers().then_some(NEEDS_ALL),
-            Status::Recovering => Some(NEEDS_REPORTS),
+            Status::New => self
+                .bootstrap
+                .needs_all_servers()
+                .then_some(NEEDS_ALL_SERVERS_MESSAGE),
+            Status::Recovering => Some(NEEDS_REPORTS_MESSAGE),
             Status::Member { .. } => None,
         }
     }
@@ -182,8 +185,8 @@ impl<S: Participant> Admission<S> {
         packet: S::Packet,
         note: Option<Note>,
     ) {
-        let obstacle = self.obstacle();
-        self.read_note(server, now, from, note);
+        let previous_reason = self.obstacle();
+        self.handle_note(server, now, from, note);
         let purpose = S::purpose(&packet);
         match (&self.state.status, purpose) {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
@@ -197,13 +200,16 @@ impl<S: Participant> Admission<S> {
                 server.step(now, from, packet);
             }
             (Status::New, Purpose::PreVote(_)) => server.step(now, from, packet),
-            (Status::New, Purpose::PreVoteReply) => self.founding.buffer_reply(from, packet),
+            (Status::New, Purpose::PreVoteReply) => self.bootstrap.buffer_reply(from, packet),
             (Status::Recovering, _) => self.roll_call.record_sender(from),
             _ => {}
         }
         self.tick(server, now);
-        if let Some(new) = self.obstacle().filter(|new| obstacle != Some(new)) {
-            self.log_message = Some(new.to_owned());
+        if let Some(reason) = self
+            .obstacle()
+            .filter(|reason| previous_reason != Some(reason))
+        {
+            self.log_message = Some(reason.to_owned());
         }
     }
 
@@ -212,8 +218,8 @@ impl<S: Participant> Admission<S> {
     pub fn tick(&mut self, server: &mut S, now: Duration) {
         self.now = now;
         match self.state.status {
-            Status::New => self.finish_founding(server),
-            Status::Recovering => self.finish_recovery(server),
+            Status::New => self.try_finish_bootstrap(server),
+            Status::Recovering => self.try_finish_recovery(server),
             Status::Member { .. } => {}
         }
     }
@@ -221,7 +227,7 @@ impl<S: Participant> Admission<S> {
     /// Returns the time at which the next output is due, if there is one.
     pub fn deadline(&self) -> Option<Duration> {
         match self.state.status {
-            Status::New => self.founding.deadline(),
+            Status::New => self.bootstrap.deadline(),
             Status::Recovering => Some(self.roll_call.due_at()),
             Status::Member { .. } => None,
         }
@@ -254,7 +260,7 @@ impl<S: Participant> Admission<S> {
             let note = match &self.state.status {
                 Status::New => Some(Note::New {
                     disk: self.state.disk,
-                    seen: self.founding.disk_of(&to),
+                    seen: self.bootstrap.disk_of(&to),
                     uptime_ms: self.now.as_millis() as u64,
                 }),
                 Status::Recovering => return None,
@@ -265,7 +271,7 @@ impl<S: Participant> Admission<S> {
                     if !floor.allows(purpose) && !matches!(purpose, Purpose::PreVote(_)) {
                         return None;
                     }
-                    let is_uninformed = self.uninformed.contains(&to);
+                    let is_uninformed = self.uninformed_founders.contains(&to);
                     is_uninformed.then(|| Note::Founders(founders.clone()))
                 }
             };
@@ -274,7 +280,7 @@ impl<S: Participant> Admission<S> {
         messages.into_iter().filter_map(to_outbound).collect()
     }
 
-    fn read_note(&mut self, server: &S, now: Duration, from: &NodeId, note: Option<Note>) {
+    fn handle_note(&mut self, server: &S, now: Duration, from: &NodeId, note: Option<Note>) {
         let own_disk = self.state.disk;
         match note {
             Some(Note::New {
@@ -283,10 +289,13 @@ impl<S: Participant> Admission<S> {
                 uptime_ms,
             }) => {
                 if self.state.status == Status::New && self.first_voters.contains(from) {
-                    self.founding.record_disk(from, disk);
+                    self.bootstrap.record_disk(from, disk);
                     if seen == Some(own_disk) {
-                        self.founding
-                            .record_sighting(now, from, Duration::from_millis(uptime_ms));
+                        self.bootstrap.record_empty_report(
+                            now,
+                            from,
+                            Duration::from_millis(uptime_ms),
+                        );
                     }
                 }
             }
@@ -294,27 +303,27 @@ impl<S: Participant> Admission<S> {
                 if !self.is_admitted() {
                     self.set_status(Status::founder(founders));
                 }
-                self.uninformed.remove(from);
+                self.uninformed_founders.remove(from);
             }
             Some(Note::RollCall { disk }) => {
                 self.begin_recovery();
-                let response = self.respond(server, from, disk);
+                let response = self.roll_call_response(server, from, disk);
                 self.responses.insert(from.clone(), response);
             }
             Some(Note::Present { caller, report }) => {
                 if self.state.status == Status::Recovering && caller == own_disk {
-                    self.roll_call.record(from, report);
+                    self.roll_call.record_response(from, report);
                 }
             }
             Some(Note::Founders(_)) | None => {
                 self.begin_recovery();
-                self.uninformed.remove(from);
+                self.uninformed_founders.remove(from);
             }
         }
     }
 
     /// Returns the response to a roll call from `caller`, whose current disk is `disk`.
-    fn respond(&self, server: &S, caller: &NodeId, disk: DiskId) -> Note {
+    fn roll_call_response(&self, server: &S, caller: &NodeId, disk: DiskId) -> Note {
         let report = match &self.state.status {
             Status::Member { founders, .. } if founders.get(caller) == Some(&disk) => {
                 return Note::Founders(founders.clone());
@@ -341,21 +350,21 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    fn finish_founding(&mut self, server: &mut S) {
-        let Some(mut founders) = self.founding.conclude(self.now) else {
+    fn try_finish_bootstrap(&mut self, server: &mut S) {
+        let Some(mut founders) = self.bootstrap.poll_founders(self.now) else {
             return;
         };
         founders.insert(self.id.clone(), self.state.disk);
         self.set_status(Status::founder(founders));
-        for (from, packet) in self.founding.take_buffered_replies() {
+        for (from, packet) in self.bootstrap.take_buffered_replies() {
             server.step(self.now, &from, packet);
         }
     }
 
-    fn finish_recovery(&mut self, server: &mut S) {
-        let Some((term, floor)) = self
-            .roll_call
-            .conclude(self.now, &self.id, &self.first_voters)
+    fn try_finish_recovery(&mut self, server: &mut S) {
+        let Some((term, floor)) =
+            self.roll_call
+                .rejoin_conditions(self.now, &self.id, &self.first_voters)
         else {
             return;
         };
@@ -370,7 +379,7 @@ impl<S: Participant> Admission<S> {
 
     fn set_status(&mut self, status: Status) {
         if let Status::Member { founders, .. } = &status {
-            self.uninformed = founders.keys().cloned().collect();
+            self.uninformed_founders = founders.keys().cloned().collect();
         }
         self.state.status = status;
     }

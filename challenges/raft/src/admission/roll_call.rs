@@ -70,28 +70,30 @@ impl RollCall {
         self.senders.insert(server.clone());
     }
 
-    pub(super) fn record(&mut self, server: &NodeId, report: Option<Report>) {
+    pub(super) fn record_response(&mut self, server: &NodeId, report: Option<Report>) {
         self.responses.insert(server.clone(), report);
     }
 
     /// Returns the term in which the server `id` rejoins and the limits on its votes, once enough servers have
     /// responded.
-    pub(super) fn conclude(
+    pub(super) fn rejoin_conditions(
         &self,
         now: Duration,
         id: &NodeId,
         first_voters: &Voters,
     ) -> Option<(Term, Floor)> {
         let term = self.reports().map(|report| report.term).max().unwrap_or(0);
-        let leader = self.reports().find(|it| it.leads && it.term == term);
-        let latest = leader.or_else(|| self.reports().max_by_key(|report| report.log));
-        let voters = latest.map_or(first_voters, |report| &report.voters);
+        let leader_report = self
+            .reports()
+            .find(|report| report.leads && report.term == term);
+        let best_report = leader_report.or_else(|| self.reports().max_by_key(|report| report.log));
+        let voters = best_report.map_or(first_voters, |report| &report.voters);
 
         let has_data = |voter: &&NodeId| matches!(self.responses.get(*voter), Some(Some(_)));
         let has_quorum = voters.iter().filter(has_data).count() > voters.len() / 2;
         let has_responded = |voter: &NodeId| voter == id || self.responses.contains_key(voter);
         let all_responded = voters.iter().all(has_responded);
-        let has_quorum_and_leader = has_quorum && leader.is_some();
+        let has_quorum_and_leader = has_quorum && leader_report.is_some();
         // A quorum without a leader is not enough. If this server was the leader, its last entries may still
         // be in flight, and a follower in a three-node cluster would commit them.
         if !(has_quorum_and_leader || all_responded && !has_quorum) {

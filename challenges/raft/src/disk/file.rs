@@ -13,10 +13,10 @@ use super::node_dir::{NodeDir, with_path};
 use super::{Disk, REPLACEMENT, Written};
 
 /// The environment variable that Eddy, the test harness, sets to a directory that survives node restarts.
-const DATA_DIR: &str = "EDDY_DATA_DIR";
+const DATA_DIR_ENV_VAR: &str = "EDDY_DATA_DIR";
 
 /// The name prefix of temporary data directories. The prefix is followed by a process ID and a start time.
-const TEMPORARY_PREFIX: &str = "glomers-raft-";
+const TEMP_DIR_PREFIX: &str = "glomers-raft-";
 
 /// A real file. Syncing runs on another thread, so the node continues to handle messages.
 pub struct FileDisk {
@@ -35,20 +35,20 @@ impl FileDisk {
     /// [`ErrorKind::NotFound`] if it has other files but no log. Any other error means that the directory or
     /// the log cannot be created or opened.
     pub fn open(data_dir: &Path, node: &str) -> io::Result<Self> {
-        let dir = NodeDir::lock(data_dir.join(file_name(node)))?;
+        let dir = NodeDir::lock(data_dir.join(escape_node_id(node)))?;
         let path = dir.path().join("raft.log");
         // A node creates its log first, so other files without a log mean that the log was lost.
         if !path.try_exists().map_err(|e| with_path(&path, &e))?
-            && let Some(other) = dir.any_file()?
+            && let Some(other_file) = dir.any_file()?
         {
             let text = format!(
                 "{} is missing, although {} exists: refusing to start, since votes or entries may be missing. {REPLACEMENT}",
                 path.display(),
-                other.display()
+                other_file.display()
             );
             return Err(io::Error::new(ErrorKind::NotFound, text));
         }
-        let file = open(&path)?;
+        let file = open_log_file(&path)?;
         // Sync the directory, because a new file is not durable until its directory entry is.
         dir.sync()?;
         Ok(Self {
@@ -58,8 +58,8 @@ impl FileDisk {
         })
     }
 
-    /// Opens this node's log under [`data_dir`], to which `explicit_dir` is passed. If another process has locked the
-    /// directory, the node [fails](Context::fail), so that its process exits.
+    /// Opens this node's log in `explicit_dir`, or else in the default directory (see [`data_dir`]). If another process
+    /// has locked the directory, the node [fails](Context::fail), so that its process exits.
     ///
     /// # Errors
     ///
@@ -123,26 +123,26 @@ impl Disk for FileDisk {
     fn replace(&mut self, contents: Vec<u8>) -> Written<'_> {
         Box::pin(async move {
             let (dir, path) = (Arc::clone(&self.dir), self.path.clone());
-            let reopened = run_blocking(move || {
-                let new = path.with_extension("new");
-                let mut file = File::create(&new).map_err(|e| with_path(&new, &e))?;
+            let reopened_file = run_blocking(move || {
+                let new_path = path.with_extension("new");
+                let mut file = File::create(&new_path).map_err(|e| with_path(&new_path, &e))?;
                 file.write_all(&contents)?;
                 file.sync_all()?;
                 // A crash leaves either the old log or the new one, so the synced length must be valid for both.
                 let length = contents.len() as u64;
                 dir.reset_synced_length(length.min(dir.synced_length()?.unwrap_or(0)))?;
-                fs::rename(&new, &path).map_err(|e| with_path(&path, &e))?;
+                fs::rename(&new_path, &path).map_err(|e| with_path(&path, &e))?;
                 dir.sync()?;
                 dir.raise_synced_length(length)?;
-                open(&path)
+                open_log_file(&path)
             });
-            self.file = Arc::new(reopened.await?);
+            self.file = Arc::new(reopened_file.await?);
             Ok(())
         })
     }
 }
 
-fn open(path: &Path) -> io::Result<File> {
+fn open_log_file(path: &Path) -> io::Result<File> {
     let options = OpenOptions::new()
         .read(true)
         .append(true)
@@ -153,7 +153,7 @@ fn open(path: &Path) -> io::Result<File> {
 
 /// Returns the file name for a node ID. All bytes except letters, digits, `-` and `_` are escaped, so that an
 /// ID such as `../x` cannot escape the data directory.
-fn file_name(node: &str) -> String {
+fn escape_node_id(node: &str) -> String {
     let escaped = node.bytes().map(|byte| match byte {
         b'-' | b'_' => char::from(byte).to_string(),
         _ if byte.is_ascii_alphanumeric() => char::from(byte).to_string(),
@@ -183,27 +183,28 @@ async fn run_blocking<T: Send + 'static>(
 ///
 /// Returns an error if the temporary directory cannot be created.
 pub fn data_dir(explicit_dir: Option<PathBuf>) -> io::Result<PathBuf> {
-    let configured_dir = explicit_dir.or_else(|| std::env::var_os(DATA_DIR).map(PathBuf::from));
+    let configured_dir =
+        explicit_dir.or_else(|| std::env::var_os(DATA_DIR_ENV_VAR).map(PathBuf::from));
     match configured_dir {
         Some(dir) => Ok(dir),
         None => {
             let temp = std::env::temp_dir();
-            remove_abandoned(&temp);
-            create_temporary(&temp)
+            remove_abandoned_dirs(&temp);
+            create_temp_dir(&temp)
         }
     }
 }
 
 /// Creates a new directory whose name contains this process's ID and start time.
-fn create_temporary(temp: &Path) -> io::Result<PathBuf> {
+fn create_temp_dir(temp_root: &Path) -> io::Result<PathBuf> {
     let pid = process::id();
     let start_ticks = start_time(pid).unwrap_or(0);
-    let mut count = 0;
+    let mut suffix = 0;
     loop {
-        let dir = temp.join(format!("{TEMPORARY_PREFIX}{pid}-{start_ticks}-{count}"));
+        let dir = temp_root.join(format!("{TEMP_DIR_PREFIX}{pid}-{start_ticks}-{suffix}"));
         match fs::create_dir(&dir) {
             Ok(()) => return Ok(dir),
-            Err(e) if e.kind() == ErrorKind::AlreadyExists => count += 1,
+            Err(e) if e.kind() == ErrorKind::AlreadyExists => suffix += 1,
             Err(e) => return Err(with_path(&dir, &e)),
         }
     }
@@ -211,12 +212,12 @@ fn create_temporary(temp: &Path) -> io::Result<PathBuf> {
 
 /// Removes the temporary directories of exited processes. Process IDs can be reused, so a directory belongs to a
 /// running process only if the start time matches too.
-fn remove_abandoned(temp: &Path) {
+fn remove_abandoned_dirs(temp_root: &Path) {
     if start_time(process::id()).is_none() {
         return;
     }
-    for entry in fs::read_dir(temp).into_iter().flatten().flatten() {
-        let owner = owner(&entry.file_name());
+    for entry in fs::read_dir(temp_root).into_iter().flatten().flatten() {
+        let owner = parse_owner(&entry.file_name());
         if owner.is_some_and(|(pid, start_ticks)| start_time(pid) != Some(start_ticks)) {
             // Ignore errors, because a leftover directory does no harm.
             let _ = fs::remove_dir_all(entry.path());
@@ -225,8 +226,8 @@ fn remove_abandoned(temp: &Path) {
 }
 
 /// Parses the process ID and start time from the name of a temporary directory.
-fn owner(name: &OsStr) -> Option<(u32, u64)> {
-    let mut parts = name.to_str()?.strip_prefix(TEMPORARY_PREFIX)?.split('-');
+fn parse_owner(name: &OsStr) -> Option<(u32, u64)> {
+    let mut parts = name.to_str()?.strip_prefix(TEMP_DIR_PREFIX)?.split('-');
     Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
 }
 
@@ -243,43 +244,43 @@ mod tests {
     use super::*;
 
     #[test]
-    fn temporary_directories_of_one_process_differ() {
+    fn temp_dirs_are_unique_within_a_process() {
         let temp = tempfile::tempdir().expect("a temporary directory");
-        let first = create_temporary(temp.path()).expect("it can be created");
-        let second = create_temporary(temp.path()).expect("it can be created");
+        let first = create_temp_dir(temp.path()).expect("it can be created");
+        let second = create_temp_dir(temp.path()).expect("it can be created");
         assert_ne!(first, second);
     }
 
     #[test]
-    fn only_directories_of_ended_processes_are_removed() {
+    fn cleanup_removes_only_abandoned_temp_dirs() {
         let temp = tempfile::tempdir().expect("a temporary directory");
-        let own = create_temporary(temp.path()).expect("it can be created");
+        let own_dir = create_temp_dir(temp.path()).expect("it can be created");
         let pid = process::id();
         let Some(start_ticks) = start_time(pid) else {
             return;
         };
-        let abandoned = [
-            format!("{TEMPORARY_PREFIX}{pid}-{}-0", start_ticks - 1),
-            format!("{TEMPORARY_PREFIX}{}-{start_ticks}-0", u32::MAX),
+        let abandoned_dirs = [
+            format!("{TEMP_DIR_PREFIX}{pid}-{}-0", start_ticks - 1),
+            format!("{TEMP_DIR_PREFIX}{}-{start_ticks}-0", u32::MAX),
         ];
-        let abandoned = abandoned.map(|name| temp.path().join(name));
-        let unrelated = temp.path().join("glomers-raft-notes");
-        for dir in abandoned.iter().chain([&unrelated]) {
+        let abandoned_dirs = abandoned_dirs.map(|name| temp.path().join(name));
+        let unrelated_dir = temp.path().join("glomers-raft-notes");
+        for dir in abandoned_dirs.iter().chain([&unrelated_dir]) {
             fs::create_dir(dir).expect("it can be created");
         }
-        remove_abandoned(temp.path());
-        assert!(own.exists() && unrelated.exists());
-        assert!(abandoned.iter().all(|dir| !dir.exists()));
+        remove_abandoned_dirs(temp.path());
+        assert!(own_dir.exists() && unrelated_dir.exists());
+        assert!(abandoned_dirs.iter().all(|dir| !dir.exists()));
     }
 
     #[test]
-    fn any_node_id_stays_inside_the_data_directory() {
+    fn node_id_cannot_escape_the_data_directory() {
         let temp = tempfile::tempdir().expect("a temporary directory");
         let data_dir = temp.path().join("a/b");
         for node in ["n1", "../x", "a/b", "..", "", "ü"] {
             let disk = FileDisk::open(&data_dir, node).expect("the log can be opened");
             assert!(disk.path.starts_with(&data_dir), "{}", disk.path.display());
-            assert!(!file_name(node).contains(['/', '.']), "{node}");
+            assert!(!escape_node_id(node).contains(['/', '.']), "{node}");
         }
         assert!(data_dir.join("n1/raft.log").exists());
     }

@@ -33,7 +33,7 @@ pub struct Losses {
 /// The contents of a disk.
 #[derive(Debug, Default)]
 struct DiskContents {
-    durable: Vec<u8>,
+    durable_bytes: Vec<u8>,
     /// Number of bytes written by the last call to `replace`.
     replaced_bytes: usize,
     /// The bytes that have been appended but not yet synced.
@@ -63,7 +63,7 @@ impl Disks {
             let unsynced_bytes = std::mem::take(&mut contents.unsynced_bytes);
             let kept_bytes = rng.random_range(0..=unsynced_bytes.len());
             contents
-                .durable
+                .durable_bytes
                 .extend_from_slice(&unsynced_bytes[..kept_bytes]);
             let mut losses = self.losses.borrow_mut();
             losses.crashes += u64::from(contents.was_opened);
@@ -86,7 +86,7 @@ impl Disks {
     /// Changes the durable bytes of a node's disk.
     pub fn damage(&self, node: &str, damage: impl FnOnce(&mut Vec<u8>)) {
         if let Some(contents) = self.disks.borrow().get(node) {
-            damage(&mut contents.borrow_mut().durable);
+            damage(&mut contents.borrow_mut().durable_bytes);
         }
     }
 }
@@ -114,20 +114,20 @@ impl Disk for MemoryDisk {
     }
 
     fn read(&mut self) -> io::Result<Vec<u8>> {
-        Ok(self.contents.borrow().durable.clone())
+        Ok(self.contents.borrow().durable_bytes.clone())
     }
 
     /// Counts only the bytes that [`replace`](Self::replace) wrote and [`Disks::damage`] did not remove. A
     /// test can therefore still simulate a torn write by truncating the disk, and a lost disk by clearing it.
     fn synced_length(&self) -> io::Result<u64> {
         let contents = self.contents.borrow();
-        Ok(contents.replaced_bytes.min(contents.durable.len()) as u64)
+        Ok(contents.replaced_bytes.min(contents.durable_bytes.len()) as u64)
     }
 
     fn truncate(&mut self, length: u64) -> io::Result<()> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
         let mut contents = self.contents.borrow_mut();
-        contents.durable.truncate(length);
+        contents.durable_bytes.truncate(length);
         contents.replaced_bytes = contents.replaced_bytes.min(length);
         Ok(())
     }
@@ -145,17 +145,17 @@ impl Disk for MemoryDisk {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();
             let unsynced_bytes = std::mem::take(&mut contents.unsynced_bytes);
-            contents.durable.extend_from_slice(&unsynced_bytes);
+            contents.durable_bytes.extend_from_slice(&unsynced_bytes);
             Ok(())
         })
     }
 
-    fn replace(&mut self, new: Vec<u8>) -> Written<'_> {
+    fn replace(&mut self, new_contents: Vec<u8>) -> Written<'_> {
         Box::pin(async move {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();
-            contents.replaced_bytes = new.len();
-            contents.durable = new;
+            contents.replaced_bytes = new_contents.len();
+            contents.durable_bytes = new_contents;
             contents.unsynced_bytes.clear();
             Ok(())
         })

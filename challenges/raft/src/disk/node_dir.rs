@@ -9,7 +9,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 /// The file with the synced length: eight bytes and their CRC-32, both little endian.
-const SYNCED: &str = "raft.synced";
+const SYNCED_LENGTH_FILE: &str = "raft.synced";
 
 /// A node's directory, which stays locked against other processes until this value is dropped.
 pub(super) struct NodeDir {
@@ -57,9 +57,9 @@ impl NodeDir {
     /// Returns the synced length of the log in bytes, or `None` if `raft.synced` is missing or damaged.
     /// Earlier releases did not write that file, and a power loss can tear it.
     pub(super) fn synced_length(&self) -> io::Result<Option<u64>> {
-        let path = self.path.join(SYNCED);
+        let path = self.path.join(SYNCED_LENGTH_FILE);
         match fs::read(&path) {
-            Ok(bytes) => Ok(decode(&bytes)),
+            Ok(bytes) => Ok(decode_length(&bytes)),
             Err(e) if e.kind() == ErrorKind::NotFound => Ok(None),
             Err(e) => Err(with_path(&path, &e)),
         }
@@ -78,7 +78,7 @@ impl NodeDir {
     }
 
     fn write_synced_length(&self, length: u64) -> io::Result<File> {
-        let path = self.path.join(SYNCED);
+        let path = self.path.join(SYNCED_LENGTH_FILE);
         let write = || {
             // The record is overwritten in place, so that a kill never leaves the file empty.
             let mut file = OpenOptions::new()
@@ -86,21 +86,21 @@ impl NodeDir {
                 .create(true)
                 .truncate(false)
                 .open(&path)?;
-            file.write_all(&encode(length))?;
+            file.write_all(&encode_length(length))?;
             Ok(file)
         };
         write().map_err(|e| with_path(&path, &e))
     }
 }
 
-fn encode(length: u64) -> Vec<u8> {
+fn encode_length(length: u64) -> Vec<u8> {
     let length = length.to_le_bytes();
     [&length[..], &crc32fast::hash(&length).to_le_bytes()].concat()
 }
 
-fn decode(bytes: &[u8]) -> Option<u64> {
+fn decode_length(bytes: &[u8]) -> Option<u64> {
     let length = u64::from_le_bytes(*bytes.first_chunk()?);
-    bytes.starts_with(&encode(length)).then_some(length)
+    bytes.starts_with(&encode_length(length)).then_some(length)
 }
 
 /// Locks the directory itself. A lock file is not used, because creating one would modify the directory even if the
@@ -115,15 +115,15 @@ fn lock(dir: &File) -> io::Result<()> {
     /// How long to wait for the lock. A killed process keeps its lock until its last sync has returned. A shorter
     /// wait could refuse a node that is restarted at once; a longer one delays the error when another process
     /// really is using the directory.
-    const WAIT: Duration = Duration::from_secs(1);
+    const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
     const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
-    let mut waited = Duration::ZERO;
+    let mut elapsed = Duration::ZERO;
     loop {
         match flock(dir, FlockOperation::NonBlockingLockExclusive) {
-            Err(Errno::WOULDBLOCK) if waited < WAIT => {
+            Err(Errno::WOULDBLOCK) if elapsed < LOCK_TIMEOUT => {
                 std::thread::sleep(RETRY_INTERVAL);
-                waited += RETRY_INTERVAL;
+                elapsed += RETRY_INTERVAL;
             }
             Err(Errno::WOULDBLOCK) => {
                 let text = "the directory is locked by another process; stop that process, or use another data directory";
@@ -146,8 +146,8 @@ fn create_dir_durably(dir: &Path) -> io::Result<()> {
         Err(e) if e.kind() != ErrorKind::AlreadyExists => return Err(with_path(dir, &e)),
         _ => {}
     }
-    let synced = File::open(parent).and_then(|parent| parent.sync_all());
-    synced.map_err(|e| with_path(parent, &e))
+    let sync_result = File::open(parent).and_then(|parent| parent.sync_all());
+    sync_result.map_err(|e| with_path(parent, &e))
 }
 
 /// Returns the parent of a path, or `.` for a bare file name.

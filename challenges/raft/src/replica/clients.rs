@@ -19,14 +19,14 @@ use crate::session::{Sessions, Stamped};
 /// The number of read IDs reserved for each boot, so that a late reply from an earlier boot matches no
 /// current read. The ranges start at the disk's random ID, because the boot count restarts at 1 on a new
 /// disk.
-const READS_PER_BOOT: u64 = 1 << 32;
+const READ_IDS_PER_BOOT: u64 = 1 << 32;
 
 /// The leader to which a request was sent, and the send time.
 #[derive(Clone)]
 pub(super) struct Attempt {
     pub(super) term: Term,
     pub(super) leader: NodeId,
-    pub(super) at: Duration,
+    pub(super) sent_at: Duration,
 }
 
 impl Attempt {
@@ -36,28 +36,28 @@ impl Attempt {
         previous.is_none_or(|previous| {
             previous.term != current.term
                 || previous.leader != current.leader
-                || previous.at + retry_interval <= current.at
+                || previous.sent_at + retry_interval <= current.sent_at
         })
     }
 }
 
 /// Pending commands from this node's clients.
-pub(super) struct Commands<M: StateMachine> {
+pub(super) struct PendingCommands<M: StateMachine> {
     /// The name of this node's session, which includes the ID of its disk.
     node: NodeId,
     boot: u64,
     last_sequence: u64,
     /// The pending commands, by sequence number.
-    waiting: BTreeMap<u64, WaitingCommand<M>>,
+    pending: BTreeMap<u64, PendingCommand<M>>,
 }
 
-struct WaitingCommand<M: StateMachine> {
+struct PendingCommand<M: StateMachine> {
     stamped: LogCommand<M>,
     attempt: Option<Attempt>,
     client: oneshot::Sender<M::Output>,
 }
 
-impl<M: StateMachine> Commands<M> {
+impl<M: StateMachine> PendingCommands<M> {
     pub(super) fn new(node: &str, disk: DiskId, boot: u64) -> Self {
         Self {
             // The boot count restarts at 1 on a new disk. Without the disk ID, command IDs would be reused after a disk
@@ -65,35 +65,35 @@ impl<M: StateMachine> Commands<M> {
             node: format!("{node}@{disk}").into(),
             boot,
             last_sequence: 0,
-            waiting: BTreeMap::new(),
+            pending: BTreeMap::new(),
         }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.waiting.len()
+        self.pending.len()
     }
 
     /// Accepts a command. Returns its sequence number and a channel that receives its output.
     pub(super) fn accept(&mut self, command: M::Command) -> (u64, oneshot::Receiver<M::Output>) {
         let sequence = self.last_sequence + 1;
         self.last_sequence = sequence;
-        let oldest = self.waiting.keys().next().map_or(sequence, |first| *first);
+        let oldest = self.pending.keys().next().map_or(sequence, |first| *first);
         let stamped = Stamped::new(&self.node, self.boot, sequence, oldest, command);
-        let (client, outcome) = oneshot::channel();
-        let waiting = WaitingCommand {
+        let (client, receiver) = oneshot::channel();
+        let pending_command = PendingCommand {
             stamped: Rc::new(stamped),
             attempt: None,
             client,
         };
-        self.waiting.insert(sequence, waiting);
-        (sequence, outcome)
+        self.pending.insert(sequence, pending_command);
+        (sequence, receiver)
     }
 
     /// Stops waiting for a command and returns the error for its client. The error is definite only if the command was
     /// never submitted to a leader.
-    pub(super) fn give_up(&mut self, sequence: u64) -> Error {
-        match self.waiting.remove(&sequence) {
-            Some(WaitingCommand { attempt: None, .. }) => {
+    pub(super) fn abandon(&mut self, sequence: u64) -> Error {
+        match self.pending.remove(&sequence) {
+            Some(PendingCommand { attempt: None, .. }) => {
                 Error::temporarily_unavailable("no leader is known; nothing was done")
             }
             _ => Error::timeout("the command is not known to be committed yet"),
@@ -115,22 +115,22 @@ impl<M: StateMachine> Commands<M> {
             options.retry_interval
         };
         let mut batch = Vec::new();
-        let mut bytes = 0;
-        for waiting in self.waiting.values_mut() {
-            if !Attempt::is_due(waiting.attempt.as_ref(), attempt, retry_interval) {
+        let mut batch_bytes = 0;
+        for command in self.pending.values_mut() {
+            if !Attempt::is_due(command.attempt.as_ref(), attempt, retry_interval) {
                 continue;
             }
-            waiting.attempt = Some(attempt.clone());
-            let stamped = Rc::clone(&waiting.stamped);
+            command.attempt = Some(attempt.clone());
+            let stamped = Rc::clone(&command.stamped);
             if is_leader {
                 // Ignore the result: `propose` fails only on a server that is not the leader.
                 let _ = raft.propose(stamped);
                 continue;
             }
-            bytes += stamped.size_bytes();
-            if bytes > options.raft.message_bytes_max && !batch.is_empty() {
+            batch_bytes += stamped.size_bytes();
+            if batch_bytes > options.raft.message_bytes_max && !batch.is_empty() {
                 raft.forward(std::mem::take(&mut batch));
-                bytes = stamped.size_bytes();
+                batch_bytes = stamped.size_bytes();
             }
             batch.push(stamped);
         }
@@ -140,76 +140,81 @@ impl<M: StateMachine> Commands<M> {
     }
 
     /// Returns the time at which a follower next retries a command.
-    pub(super) fn retry_at(&self, retry_interval: Duration) -> Option<Duration> {
-        let attempts = self.waiting.values().filter_map(|it| it.attempt.as_ref());
-        attempts.map(|attempt| attempt.at + retry_interval).min()
+    pub(super) fn next_retry_at(&self, retry_interval: Duration) -> Option<Duration> {
+        let attempts = self
+            .pending
+            .values()
+            .filter_map(|command| command.attempt.as_ref());
+        attempts
+            .map(|attempt| attempt.sent_at + retry_interval)
+            .min()
     }
 
     /// Replies to the client of a command, if this node accepted the command during the current boot.
     pub(super) fn complete(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
         let is_own_command = *stamped.node == *self.node && stamped.boot == self.boot;
-        let waiting = is_own_command.then(|| self.waiting.remove(&stamped.sequence));
-        if let Some(waiting) = waiting.flatten() {
+        let command = is_own_command.then(|| self.pending.remove(&stamped.sequence));
+        if let Some(command) = command.flatten() {
             // The client may have given up.
-            let _ = waiting.client.send(output.clone());
+            let _ = command.client.send(output.clone());
         }
     }
 
     /// Replies to the clients whose commands are covered by a newly installed snapshot.
     pub(super) fn complete_from_sessions(&mut self, sessions: &Sessions<M::Output>) {
-        let outcome = |sequence: u64| sessions.outcome(&self.node, self.boot, sequence);
+        let output_of = |sequence: u64| sessions.outcome(&self.node, self.boot, sequence);
         let completed: Vec<_> = self
-            .waiting
+            .pending
             .keys()
-            .filter_map(|&sequence| Some((sequence, outcome(sequence)?)))
+            .filter_map(|&sequence| Some((sequence, output_of(sequence)?)))
             .collect();
         for (sequence, output) in completed {
-            if let Some(waiting) = self.waiting.remove(&sequence) {
-                let _ = waiting.client.send(output.clone());
+            if let Some(command) = self.pending.remove(&sequence) {
+                let _ = command.client.send(output.clone());
             }
         }
     }
 
     /// Removes all commands; their clients receive an indefinite error.
     pub(super) fn clear(&mut self) {
-        self.waiting.clear();
+        self.pending.clear();
     }
 }
 
 /// Pending reads of this node's clients.
-pub(super) struct Reads {
+pub(super) struct PendingReads {
     /// Reads for which no read index has been requested yet.
-    new: Vec<oneshot::Sender<()>>,
-    waiting: BTreeMap<ReadId, WaitingReads>,
+    queued: Vec<oneshot::Sender<()>>,
+    pending: BTreeMap<ReadId, ReadBatch>,
     last_id: ReadId,
 }
 
 /// Reads that arrived together and are confirmed together.
-struct WaitingReads {
+struct ReadBatch {
     attempt: Option<Attempt>,
     /// Index up to which the log must be applied; `None` before the leader has answered.
     index: Option<Index>,
     clients: Vec<oneshot::Sender<()>>,
 }
 
-impl Reads {
+impl PendingReads {
     pub(super) fn new(disk: DiskId, boot: u64) -> Self {
         Self {
-            new: Vec::new(),
-            waiting: BTreeMap::new(),
-            last_id: disk.0 + boot * READS_PER_BOOT,
+            queued: Vec::new(),
+            pending: BTreeMap::new(),
+            last_id: disk.0 + boot * READ_IDS_PER_BOOT,
         }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.new.len()
+        self.queued.len()
     }
 
     /// Accepts a read. Returns a channel that is signaled when the read may be served.
     pub(super) fn accept(&mut self) -> oneshot::Receiver<()> {
-        let (client, confirmed) = oneshot::channel();
-        self.new.push(client);
-        confirmed
+        let (client, receiver) = oneshot::channel();
+        self.queued.push(client);
+        receiver
     }
 
     /// Requests a read index from the leader for new reads, and retries overdue requests.
@@ -219,58 +224,60 @@ impl Reads {
         attempt: &Attempt,
         retry_interval: Duration,
     ) {
-        let clients = std::mem::take(&mut self.new);
+        let clients = std::mem::take(&mut self.queued);
         if !clients.is_empty() {
             self.last_id += 1;
-            let waiting = WaitingReads {
+            let batch = ReadBatch {
                 attempt: None,
                 index: None,
                 clients,
             };
-            self.waiting.insert(self.last_id, waiting);
+            self.pending.insert(self.last_id, batch);
         }
-        for (id, reads) in &mut self.waiting {
-            let due = Attempt::is_due(reads.attempt.as_ref(), attempt, retry_interval);
-            if reads.index.is_none() && due && raft.read(*id).is_ok() {
+        for (id, reads) in &mut self.pending {
+            let is_due = Attempt::is_due(reads.attempt.as_ref(), attempt, retry_interval);
+            if reads.index.is_none() && is_due && raft.read(*id).is_ok() {
                 reads.attempt = Some(attempt.clone());
             }
         }
     }
 
     /// Returns the time at which a follower next retries a request for a read index.
-    pub(super) fn retry_at(&self, retry_interval: Duration) -> Option<Duration> {
-        let unanswered = self.waiting.values().filter(|it| it.index.is_none());
-        let attempts = unanswered.filter_map(|it| it.attempt.as_ref());
-        attempts.map(|attempt| attempt.at + retry_interval).min()
+    pub(super) fn next_retry_at(&self, retry_interval: Duration) -> Option<Duration> {
+        let unanswered = self.pending.values().filter(|batch| batch.index.is_none());
+        let attempts = unanswered.filter_map(|batch| batch.attempt.as_ref());
+        attempts
+            .map(|attempt| attempt.sent_at + retry_interval)
+            .min()
     }
 
     /// Records the read indexes that the leader returned.
-    pub(super) fn confirm(&mut self, confirmed: &[(ReadId, Index)]) {
-        for (id, index) in confirmed {
-            if let Some(reads) = self.waiting.get_mut(id) {
+    pub(super) fn record_read_indexes(&mut self, read_indexes: &[(ReadId, Index)]) {
+        for (id, index) in read_indexes {
+            if let Some(reads) = self.pending.get_mut(id) {
                 reads.index = Some(*index);
             }
         }
     }
 
     /// Serves the reads whose read index has been applied.
-    pub(super) fn serve(&mut self, applied: Index) {
-        self.waiting.retain(|_, reads| {
-            let ready = reads.index.is_some_and(|index| index <= applied);
-            if ready {
+    pub(super) fn serve_ready_reads(&mut self, applied_index: Index) {
+        self.pending.retain(|_, reads| {
+            let is_ready = reads.index.is_some_and(|index| index <= applied_index);
+            if is_ready {
                 for client in reads.clients.drain(..) {
                     // The client may have given up.
                     let _ = client.send(());
                 }
             }
-            !ready
+            !is_ready
         });
     }
 
     /// Removes the reads whose clients have given up.
-    pub(super) fn prune(&mut self) {
-        self.new.retain(|client| !client.is_closed());
-        self.waiting.retain(|_, reads| {
+    pub(super) fn remove_abandoned(&mut self) {
+        self.queued.retain(|client| !client.is_closed());
+        self.pending.retain(|_, reads| {
             reads.clients.retain(|client| !client.is_closed());
             !reads.clients.is_empty()
         });
@@ -278,7 +285,7 @@ impl Reads {
 
     /// Removes all reads; their clients receive an error.
     pub(super) fn clear(&mut self) {
-        self.new.clear();
-        self.waiting.clear();
+        self.queued.clear();
+        self.pending.clear();
     }
 }

@@ -23,8 +23,8 @@ use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use self::clients::{Attempt, Commands, Reads};
-use self::replicated::Replicated;
+use self::clients::{Attempt, PendingCommands, PendingReads};
+use self::replicated::ReplicatedState;
 use crate::admission::{Admission, Outbound};
 use crate::disk::Disk;
 use crate::envelope::Envelope;
@@ -36,7 +36,7 @@ use crate::wal::{Recovered, Wal};
 
 /// The limit on the combined number of pending commands and reads queued for the next batch. Further requests fail as
 /// temporarily unavailable.
-const MAX_WAITING: usize = 10_000;
+const MAX_PENDING_REQUESTS: usize = 10_000;
 
 /// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
@@ -96,16 +96,16 @@ pub struct Replica<M: StateMachine> {
     wal: Cell<Option<Wal>>,
     /// Notified when a request or a message has arrived.
     input_arrived: Notify,
-    start: Instant,
+    started_at: Instant,
     options: Options,
 }
 
 struct State<M: StateMachine> {
     raft: Raft<LogCommand<M>>,
     admission: Admission<Raft<LogCommand<M>>>,
-    replicated: Replicated<M>,
-    commands: Commands<M>,
-    reads: Reads,
+    replicated_state: ReplicatedState<M>,
+    commands: PendingCommands<M>,
+    reads: PendingReads,
     /// Description of the disk failure that stopped this replica.
     failure: Option<String>,
 }
@@ -140,16 +140,16 @@ impl<M: StateMachine> Replica<M> {
         let state = State {
             raft,
             admission,
-            replicated: Replicated::default(),
-            commands: Commands::new(&id, disk, wal.boot()),
-            reads: Reads::new(disk, wal.boot()),
+            replicated_state: ReplicatedState::default(),
+            commands: PendingCommands::new(&id, disk, wal.boot()),
+            reads: PendingReads::new(disk, wal.boot()),
             failure: None,
         };
         Ok(Self {
             state: RefCell::new(state),
             wal: Cell::new(Some(wal)),
             input_arrived: Notify::new(),
-            start: Instant::now(),
+            started_at: Instant::now(),
             options,
         })
     }
@@ -175,8 +175,8 @@ impl<M: StateMachine> Replica<M> {
             Ok(Err(_)) => Err(Error::crash("the outcome of the command is not known here")),
             Err(_) => {
                 let mut state = self.state.borrow_mut();
-                let error = state.commands.give_up(sequence);
-                Err(state.explain(error))
+                let error = state.commands.abandon(sequence);
+                Err(state.add_admission_context(error))
             }
         }
     }
@@ -189,14 +189,14 @@ impl<M: StateMachine> Replica<M> {
     /// Returns "temporarily unavailable" if no majority confirms the read before the request timeout.
     pub async fn read<T>(&self, view: impl FnOnce(&M) -> T) -> Result<T> {
         let deadline = Instant::now() + self.options.request_timeout;
-        let confirmed = self.state.borrow_mut().ensure_accepting()?.reads.accept();
+        let confirmation = self.state.borrow_mut().ensure_accepting()?.reads.accept();
         self.input_arrived.notify_one();
-        match timeout_at(deadline, confirmed).await {
-            Ok(Ok(())) => Ok(view(self.state.borrow().replicated.machine())),
+        match timeout_at(deadline, confirmation).await {
+            Ok(Ok(())) => Ok(view(self.state.borrow().replicated_state.machine())),
             _ => {
                 let text = "no majority confirms that the state here is current";
                 let error = Error::temporarily_unavailable(text);
-                Err(self.state.borrow().explain(error))
+                Err(self.state.borrow().add_admission_context(error))
             }
         }
     }
@@ -217,7 +217,7 @@ impl<M: StateMachine> Replica<M> {
     /// node, because the disk's contents are then unknown and the replica must stop participating.
     pub async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a replica is run once");
-        if let Err(e) = self.run_turns(cx, wal).await {
+        if let Err(e) = self.run_event_loop(cx, wal).await {
             let text = format!("the disk failed: {e}");
             let mut state = self.state.borrow_mut();
             state.failure = Some(text.clone());
@@ -227,14 +227,17 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    async fn run_turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
+    async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
         loop {
             if self.state.borrow().raft.deadline() <= self.now() {
                 // The node may have been suspended. Yield, so that messages that arrived in the meantime are
                 // handled before the expired deadline.
                 yield_now().await;
             }
-            let mut output = self.state.borrow_mut().turn(self.now(), &self.options);
+            let mut output = self
+                .state
+                .borrow_mut()
+                .next_output(self.now(), &self.options);
             let records = std::mem::take(&mut output.records);
             let messages = self.filter_messages(cx, &mut wal, std::mem::take(&mut output.messages));
             self.await_write(cx, wal.write(records)).await?;
@@ -286,12 +289,12 @@ impl<M: StateMachine> Replica<M> {
         let mut write = pin!(write);
         let mut has_input = false;
         let outcome = loop {
-            let due = self.state.borrow().raft.prompt_deadline();
+            let heartbeat_deadline = self.state.borrow().raft.prompt_deadline();
             tokio::select! {
                 biased;
                 outcome = &mut write => break outcome,
                 () = self.input_arrived.notified() => has_input = true,
-                () = self.sleep_until(due.unwrap_or(MAX_SLEEP)) => {}
+                () = self.sleep_until(heartbeat_deadline.unwrap_or(MAX_SLEEP)) => {}
             }
             let messages = self.state.borrow_mut().raft.prompt_messages(self.now());
             send(cx, self.state.borrow().admission.filter(messages));
@@ -306,24 +309,24 @@ impl<M: StateMachine> Replica<M> {
     /// Sleeps until `time` on the replica's clock, but not longer than [`MAX_SLEEP`].
     async fn sleep_until(&self, time: Duration) {
         let time = time.min(self.now() + MAX_SLEEP);
-        sleep_until(self.start + time).await;
+        sleep_until(self.started_at + time).await;
     }
 
     fn now(&self) -> Duration {
-        self.start.elapsed()
+        self.started_at.elapsed()
     }
 }
 
 fn send<C: Serialize>(cx: &Context, messages: Vec<Outbound<Packet<C>>>) {
     for Outbound { to, packet, note } in messages {
-        cx.send(&to, &Outgoing::Raft(Envelope::new(packet, note)));
+        cx.send(&to, &OutgoingMessage::Raft(Envelope::new(packet, note)));
     }
 }
 
 /// A message on the wire: `{"type": "raft", "term": …, "rpc": …}`.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Outgoing<C> {
+enum OutgoingMessage<C> {
     Raft(Envelope<C>),
 }
 
@@ -333,30 +336,30 @@ impl<M: StateMachine> State<M> {
         if let Some(failure) = &self.failure {
             return Err(Error::temporarily_unavailable(failure.clone()));
         }
-        if self.commands.len() + self.reads.len() >= MAX_WAITING {
+        if self.commands.len() + self.reads.len() >= MAX_PENDING_REQUESTS {
             return Err(Error::temporarily_unavailable("too many requests at once"));
         }
         Ok(self)
     }
 
     /// Adds an explanation to a timeout error if this server has not been admitted because its disk is empty.
-    fn explain(&self, mut error: Error) -> Error {
-        if let Some(obstacle) = self.admission.obstacle() {
-            error.text = format!("{}: {obstacle}", error.text);
+    fn add_admission_context(&self, mut error: Error) -> Error {
+        if let Some(reason) = self.admission.obstacle() {
+            error.text = format!("{}: {reason}", error.text);
         }
         error
     }
 
     /// Advances the server's clock, submits client requests to the leader, and takes the output.
-    fn turn(&mut self, now: Duration, options: &Options) -> Output<LogCommand<M>> {
+    fn next_output(&mut self, now: Duration, options: &Options) -> Output<LogCommand<M>> {
         self.admission.tick(&mut self.raft, now);
         self.raft.tick(now);
-        self.reads.prune();
+        self.reads.remove_abandoned();
         if let Some(leader) = self.raft.leader_id().cloned() {
             let attempt = Attempt {
                 term: self.raft.current_term(),
                 leader,
-                at: now,
+                sent_at: now,
             };
             self.commands.submit(&mut self.raft, &attempt, options);
             self.reads
@@ -367,10 +370,10 @@ impl<M: StateMachine> State<M> {
 
     /// Returns the time at which the next batch is due if no input arrives first.
     fn deadline(&self, retry_interval: Duration) -> Duration {
-        let is_following = self.raft.leader_id().is_some() && !self.raft.is_leader();
-        let commands = self.commands.retry_at(retry_interval);
-        let retries = [commands, self.reads.retry_at(retry_interval)];
-        let retries = retries.into_iter().flatten().filter(|_| is_following);
+        let has_remote_leader = self.raft.leader_id().is_some() && !self.raft.is_leader();
+        let command_retry_at = self.commands.next_retry_at(retry_interval);
+        let retries = [command_retry_at, self.reads.next_retry_at(retry_interval)];
+        let retries = retries.into_iter().flatten().filter(|_| has_remote_leader);
         let deadlines = retries.chain(self.admission.deadline());
         deadlines.fold(self.raft.deadline(), Duration::min)
     }
@@ -383,24 +386,29 @@ impl<M: StateMachine> State<M> {
             ..
         }) = &output.snapshot
         {
-            self.replicated = Replicated::restored(*last_included_index, data)?;
+            self.replicated_state = ReplicatedState::from_snapshot(*last_included_index, data)?;
             self.commands
-                .complete_from_sessions(self.replicated.sessions());
+                .complete_from_sessions(self.replicated_state.sessions());
         }
         for entry in &output.committed {
-            let outcome = self.replicated.apply(entry.index, entry.command.as_ref());
+            let outcome = self
+                .replicated_state
+                .apply(entry.index, entry.command.as_ref());
             if let (Some(stamped), Some(outcome)) = (&entry.command, outcome) {
                 self.commands.complete(stamped, outcome);
             }
         }
-        self.reads.confirm(&output.reads);
-        self.reads.serve(self.replicated.applied());
+        self.reads.record_read_indexes(&output.reads);
+        self.reads
+            .serve_ready_reads(self.replicated_state.applied_index());
         Ok(())
     }
 
     /// Replaces the applied entries with a snapshot. Returns the records that replace the log on disk.
     fn compact(&mut self) -> io::Result<Vec<Record<LogCommand<M>>>> {
-        let data = self.replicated.snapshot()?;
-        Ok(self.raft.compact(self.replicated.applied(), data.into()))
+        let data = self.replicated_state.snapshot()?;
+        Ok(self
+            .raft
+            .compact(self.replicated_state.applied_index(), data.into()))
     }
 }

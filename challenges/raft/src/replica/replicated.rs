@@ -11,31 +11,31 @@ use crate::session::Sessions;
 /// A state machine and its client sessions. Both are determined by the log.
 #[derive(Serialize, Deserialize)]
 #[serde(bound = "")]
-pub(super) struct Replicated<M: StateMachine> {
+pub(super) struct ReplicatedState<M: StateMachine> {
     sessions: Sessions<M::Output>,
     machine: M,
     /// Index of the last applied entry.
     #[serde(skip)]
-    applied: Index,
+    applied_index: Index,
 }
 
-impl<M: StateMachine> Default for Replicated<M> {
+impl<M: StateMachine> Default for ReplicatedState<M> {
     fn default() -> Self {
         Self {
             sessions: Sessions::default(),
             machine: M::default(),
-            applied: 0,
+            applied_index: 0,
         }
     }
 }
 
-impl<M: StateMachine> Replicated<M> {
+impl<M: StateMachine> ReplicatedState<M> {
     pub(super) fn machine(&self) -> &M {
         &self.machine
     }
 
-    pub(super) fn applied(&self) -> Index {
-        self.applied
+    pub(super) fn applied_index(&self) -> Index {
+        self.applied_index
     }
 
     pub(super) fn sessions(&self) -> &Sessions<M::Output> {
@@ -49,7 +49,7 @@ impl<M: StateMachine> Replicated<M> {
         index: Index,
         command: Option<&LogCommand<M>>,
     ) -> Option<&M::Output> {
-        self.applied = index;
+        self.applied_index = index;
         let machine = &mut self.machine;
         self.sessions
             .execute(command?, |command| machine.apply(command))
@@ -61,11 +61,11 @@ impl<M: StateMachine> Replicated<M> {
     }
 
     /// Restores the state from a snapshot of all entries up to `index`.
-    pub(super) fn restored(index: Index, data: &str) -> io::Result<Self> {
-        let replicated: Self = serde_json::from_str(data)?;
+    pub(super) fn from_snapshot(index: Index, data: &str) -> io::Result<Self> {
+        let state: Self = serde_json::from_str(data)?;
         Ok(Self {
-            applied: index,
-            ..replicated
+            applied_index: index,
+            ..state
         })
     }
 }

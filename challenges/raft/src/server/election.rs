@@ -45,12 +45,12 @@ impl<C: Command> Raft<C> {
         candidate.asked_servers = BTreeSet::from([self.id.clone()]);
         self.role = Role::Candidate(candidate);
         let peers = self.peers.clone();
-        self.ask_for_pre_votes(&peers);
+        self.request_pre_votes(&peers);
         self.count_pre_votes();
     }
 
     /// Requests a pre-vote from each of `servers` that has not been asked since the last election timeout.
-    fn ask_for_pre_votes(&mut self, servers: &[NodeId]) {
+    fn request_pre_votes(&mut self, servers: &[NodeId]) {
         let (last_log_index, last_log_term) = (self.log().last_index(), self.log().last_term());
         for server in servers {
             let request = Rpc::PreVote {
@@ -66,8 +66,13 @@ impl<C: Command> Raft<C> {
     }
 
     /// Grants a pre-vote to a candidate that could be elected, unless there is a working leader.
-    pub(super) fn pre_vote(&mut self, from: &NodeId, last_log_index: Index, last_log_term: Term) {
-        let has_leader = self.leader_heard_at.is_some_and(|last_heard_at| {
+    pub(super) fn handle_pre_vote(
+        &mut self,
+        from: &NodeId,
+        last_log_index: Index,
+        last_log_term: Term,
+    ) {
+        let has_leader = self.last_leader_contact_at.is_some_and(|last_heard_at| {
             self.leader_id.is_some()
                 && self.now < last_heard_at + self.config.election_timeout.start
         });
@@ -75,15 +80,20 @@ impl<C: Command> Raft<C> {
             !has_leader && !self.is_leader() && self.is_up_to_date(last_log_index, last_log_term);
         let voters = (!self.is_voter(from)).then(|| self.voters().clone());
         self.send(from, Rpc::PreVoteReply { granted, voters });
-        self.inform_removed(from);
+        self.notify_removed_server(from);
     }
 
     /// Counts a pre-vote. If the reply contains a configuration, the candidate also requests pre-votes from that
     /// configuration's voters. A server that missed its own removal can thus reach the leader, and is then
-    /// [notified](Self::inform_removed) of the removal.
-    pub(super) fn pre_vote_reply(&mut self, from: &NodeId, granted: bool, voters: Option<Voters>) {
-        self.ask_for_pre_votes(voters.as_deref().unwrap_or_default());
-        if let (Role::Candidate(candidate), true) = (&mut self.role, granted) {
+    /// [notified](Self::notify_removed_server) of the removal.
+    pub(super) fn handle_pre_vote_reply(
+        &mut self,
+        from: &NodeId,
+        granted: bool,
+        voters: Option<Voters>,
+    ) {
+        self.request_pre_votes(voters.as_deref().unwrap_or_default());
+        if granted && let Role::Candidate(candidate) = &mut self.role {
             candidate.pre_votes.insert(from.clone());
             self.count_pre_votes();
         }
@@ -92,13 +102,14 @@ impl<C: Command> Raft<C> {
     /// Starts an election once a majority has granted the pre-vote (Figure 2, candidates rule 1).
     fn count_pre_votes(&mut self) {
         match &self.role {
-            Role::Candidate(it) if self.count_voters(&it.pre_votes) >= self.majority() => {}
+            Role::Candidate(candidate)
+                if self.count_voters(&candidate.pre_votes) >= self.majority() => {}
             _ => return,
         }
         let id = self.id.clone();
         self.persist_term(self.current_term() + 1, Some(&id));
-        self.matched = 0;
-        self.incoming = None;
+        self.matched_index = 0;
+        self.incoming_snapshot = None;
         self.role = Role::Candidate(Candidate {
             asked_servers: BTreeSet::new(),
             pre_votes: BTreeSet::new(),
@@ -118,7 +129,7 @@ impl<C: Command> Raft<C> {
 
     /// Handles RequestVote (Figure 2, receiver's rule 2). A server grants one vote per term, and only to a
     /// candidate whose log is at least as up-to-date as the receiver's.
-    pub(super) fn request_vote(
+    pub(super) fn handle_request_vote(
         &mut self,
         from: &NodeId,
         last_log_index: Index,
@@ -141,7 +152,7 @@ impl<C: Command> Raft<C> {
     /// restarted may receive late duplicates of the votes that elected it. Those duplicates must not reelect the server
     /// in the same term, because the server would then mistake late replies to its old heartbeats for confirmations of
     /// new reads.
-    pub(super) fn request_vote_reply(&mut self, from: &NodeId, vote_granted: bool) {
+    pub(super) fn handle_request_vote_reply(&mut self, from: &NodeId, vote_granted: bool) {
         match &mut self.role {
             Role::Candidate(candidate) if vote_granted && candidate.votes.contains(&self.id) => {
                 candidate.votes.insert(from.clone());
@@ -154,7 +165,9 @@ impl<C: Command> Raft<C> {
     /// Becomes the leader once a majority has voted for this server (Figure 2, candidates rule 2).
     fn count_votes(&mut self) {
         match &self.role {
-            Role::Candidate(it) if self.count_voters(&it.votes) >= self.majority() => {
+            Role::Candidate(candidate)
+                if self.count_voters(&candidate.votes) >= self.majority() =>
+            {
                 self.become_leader();
             }
             _ => {}
@@ -182,19 +195,19 @@ impl<C: Command> Raft<C> {
     pub(super) fn become_follower(&mut self, term: Term) {
         if term > self.current_term() {
             self.persist_term(term, None);
-            self.matched = 0;
+            self.matched_index = 0;
         }
         if !matches!(self.role, Role::Follower) {
             self.reset_election_deadline();
         }
         self.role = Role::Follower;
         self.leader_id = None;
-        self.incoming = None;
+        self.incoming_snapshot = None;
     }
 
     /// Becomes a follower of `leader`, which has sent an AppendEntries or InstallSnapshot request in the current term
     /// (Figure 2, candidates rule 3).
-    pub(super) fn follow(&mut self, leader: &NodeId) {
+    pub(super) fn follow_leader(&mut self, leader: &NodeId) {
         assert!(
             !self.is_leader(),
             "election safety: {} and {leader} both lead term {}",
@@ -203,7 +216,7 @@ impl<C: Command> Raft<C> {
         );
         self.role = Role::Follower;
         self.leader_id = Some(leader.clone());
-        self.leader_heard_at = Some(self.now);
+        self.last_leader_contact_at = Some(self.now);
         self.reset_election_deadline();
     }
 
@@ -216,9 +229,9 @@ impl<C: Command> Raft<C> {
         let timeout = self.config.election_timeout.end;
         let is_responsive =
             |(_, follower): &(_, &Progress)| self.now < follower.last_heard_at + timeout;
-        let responsive = leader.followers.iter().filter(is_responsive);
-        let responsive = responsive.map(|(id, _)| id).chain([&self.id]);
-        if self.count_voters(responsive) < self.majority() {
+        let responsive_servers = leader.followers.iter().filter(is_responsive);
+        let responsive_servers = responsive_servers.map(|(id, _)| id).chain([&self.id]);
+        if self.count_voters(responsive_servers) < self.majority() {
             self.become_follower(self.current_term());
         }
     }

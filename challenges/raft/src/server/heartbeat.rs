@@ -22,7 +22,7 @@ pub(super) struct DurableState {
     term: Term,
     /// The index up to which the durable log matches the log of the leader of `term`. The logs keep matching for the
     /// whole term, because a leader only appends to its log.
-    matched: Index,
+    matched_index: Index,
 }
 
 impl<C: Command> Raft<C> {
@@ -31,11 +31,14 @@ impl<C: Command> Raft<C> {
     /// [`prompt_deadline`](Self::prompt_deadline).
     pub fn prompt_messages(&mut self, now: Duration) -> Vec<(NodeId, Packet<C>)> {
         self.advance_clock(now);
-        if self.prompt_deadline().is_some_and(|due| due <= self.now) {
-            self.push_heartbeats();
+        if self
+            .prompt_deadline()
+            .is_some_and(|due_at| due_at <= self.now)
+        {
+            self.send_heartbeats();
         }
-        self.push_delayed_reply();
-        std::mem::take(&mut self.prompt_outbox)
+        self.send_interim_reply();
+        std::mem::take(&mut self.during_write_outbox)
     }
 
     /// Returns the time at which a heartbeat is due during a write; `None` if there is none to send.
@@ -43,31 +46,33 @@ impl<C: Command> Raft<C> {
         let Role::Leader(leader) = &self.role else {
             return None;
         };
-        let last = leader.heartbeat_at.max(self.output_at);
-        let due = last + self.config.heartbeat_interval;
-        (self.is_term_durable() && due < self.write_deadline()).then_some(due)
+        let last_sent_at = leader.last_heartbeat_at.max(self.last_output_at);
+        let due_at = last_sent_at + self.config.heartbeat_interval;
+        (self.is_term_durable() && due_at < self.write_deadline()).then_some(due_at)
     }
 
     /// Records that the previous output is durable, and that the current state is about to be written.
     pub(super) fn begin_write(&mut self) {
-        self.output_at = self.now;
+        self.last_output_at = self.now;
         self.delayed_reply = None;
         let next = DurableState {
             term: self.current_term(),
-            matched: self.matched,
+            matched_index: self.matched_index,
         };
-        self.durable = std::mem::replace(&mut self.being_written, next);
+        self.durable_state = std::mem::replace(&mut self.pending_durable_state, next);
     }
 
     /// Replies to an AppendEntries request. The reply is sent immediately if it depends only on durable state.
     pub(super) fn reply_to_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
         let is_durable = match outcome {
-            Appended::Matched(index) => self.is_term_durable() && index <= self.durable.matched,
+            Appended::Matched(index) => {
+                self.is_term_durable() && index <= self.durable_state.matched_index
+            }
             Appended::Conflict { .. } => false,
         };
         let rpc = Rpc::AppendEntriesReply { outcome, round };
         if is_durable && self.now < self.write_deadline() {
-            self.send_promptly(to, rpc);
+            self.send_during_write(to, rpc);
         } else {
             self.delayed_reply = Some((to.clone(), round));
             self.send(to, rpc);
@@ -77,22 +82,22 @@ impl<C: Command> Raft<C> {
     /// Sends an interim reply to the last delayed request, once the write has taken longer than a heartbeat
     /// interval. The reply acknowledges only durable entries, but shows the leader that this follower is
     /// alive.
-    fn push_delayed_reply(&mut self) {
-        let is_slow = self.now >= self.output_at + self.config.heartbeat_interval;
+    fn send_interim_reply(&mut self) {
+        let is_slow = self.now >= self.last_output_at + self.config.heartbeat_interval;
         if !(is_slow && self.is_term_durable() && self.now < self.write_deadline()) {
             return;
         }
         if let Some((leader, round)) = self.delayed_reply.take() {
-            let outcome = Appended::Matched(self.durable.matched);
-            self.send_promptly(&leader, Rpc::AppendEntriesReply { outcome, round });
+            let outcome = Appended::Matched(self.durable_state.matched_index);
+            self.send_during_write(&leader, Rpc::AppendEntriesReply { outcome, round });
         }
     }
 
-    fn push_heartbeats(&mut self) {
+    fn send_heartbeats(&mut self) {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        leader.heartbeat_at = self.now;
+        leader.last_heartbeat_at = self.now;
         let log = &self.persistent.log;
         let mut heartbeats = Vec::new();
         for (id, follower) in &leader.followers {
@@ -108,20 +113,21 @@ impl<C: Command> Raft<C> {
             heartbeats.push((id.clone(), heartbeat));
         }
         for (id, heartbeat) in heartbeats {
-            self.send_promptly(&id, heartbeat);
+            self.send_during_write(&id, heartbeat);
         }
     }
 
-    fn send_promptly(&mut self, to: &NodeId, rpc: Rpc<C>) {
+    fn send_during_write(&mut self, to: &NodeId, rpc: Rpc<C>) {
         let term = self.current_term();
-        self.prompt_outbox.push((to.clone(), Packet { term, rpc }));
+        self.during_write_outbox
+            .push((to.clone(), Packet { term, rpc }));
     }
 
     fn is_term_durable(&self) -> bool {
-        self.durable.term == self.current_term()
+        self.durable_state.term == self.current_term()
     }
 
     fn write_deadline(&self) -> Duration {
-        self.output_at + self.config.slow_write_limit
+        self.last_output_at + self.config.slow_write_limit
     }
 }

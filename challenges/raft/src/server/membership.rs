@@ -60,8 +60,8 @@ impl<C: Command> Raft<C> {
         };
         leader.learner = Some(Learner {
             id: id.clone(),
-            round_end: last_index,
-            round_began_at: now,
+            round_end_index: last_index,
+            round_started_at: now,
             is_caught_up: false,
         });
         let progress = || Progress::new(last_index + 1, now);
@@ -105,7 +105,7 @@ impl<C: Command> Raft<C> {
     ///
     /// Returns a [`ChangeRefused`] if the change is not allowed now.
     pub fn add_voter(&mut self, id: &NodeId) -> Result<Index, ChangeRefused> {
-        self.check_change()?;
+        self.ensure_change_allowed()?;
         if self.is_voter(id) {
             return Err(ChangeRefused::NoChange);
         }
@@ -125,7 +125,7 @@ impl<C: Command> Raft<C> {
     ///
     /// Returns a [`ChangeRefused`] if the change is not allowed now.
     pub fn remove_voter(&mut self, id: &NodeId) -> Result<Index, ChangeRefused> {
-        self.check_change()?;
+        self.ensure_change_allowed()?;
         if !self.is_voter(id) || self.voters.len() == 1 {
             return Err(ChangeRefused::NoChange);
         }
@@ -134,14 +134,16 @@ impl<C: Command> Raft<C> {
         Ok(self.append_entry(None, Some(voters)))
     }
 
-    fn check_change(&self) -> Result<(), ChangeRefused> {
+    fn ensure_change_allowed(&self) -> Result<(), ChangeRefused> {
         if !self.is_leader() {
             return Err(ChangeRefused::NotLeader);
         }
-        let has_own_commit = self.log().term_at(self.commit_index) == Some(self.current_term());
-        match has_own_commit && self.is_configuration_committed() {
-            true => Ok(()),
-            false => Err(ChangeRefused::TooEarly),
+        let has_committed_in_term =
+            self.log().term_at(self.commit_index) == Some(self.current_term());
+        if has_committed_in_term && self.is_configuration_committed() {
+            Ok(())
+        } else {
+            Err(ChangeRefused::TooEarly)
         }
     }
 
@@ -186,7 +188,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Returns whether the servers `a` and `b` together form a majority.
-    pub(super) fn are_majority(&self, a: &NodeId, b: &NodeId) -> bool {
+    pub(super) fn form_majority(&self, a: &NodeId, b: &NodeId) -> bool {
         self.majority() == 2 && self.is_voter(a) && self.is_voter(b)
     }
 
@@ -198,10 +200,11 @@ impl<C: Command> Raft<C> {
     /// Returns whether this server may start an election.
     pub(super) fn may_campaign(&self) -> bool {
         let was_voter = || {
-            let before = self
+            let previous = self
                 .persistent
                 .configuration_at(self.configuration_index - 1);
-            let voters = before.map_or_else(|| Rc::clone(&self.first_voters), |(_, it)| it);
+            let voters =
+                previous.map_or_else(|| Rc::clone(&self.first_voters), |(_, voters)| voters);
             voters.contains(&self.id)
         };
         self.is_member() || !self.is_configuration_committed() && was_voter()
@@ -237,20 +240,23 @@ impl<C: Command> Raft<C> {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let learner = leader.learner.as_mut().filter(|it| it.id == *from);
+        let learner = leader
+            .learner
+            .as_mut()
+            .filter(|learner| learner.id == *from);
         let Some(learner) = learner else {
             return;
         };
-        if leader.followers[from].match_index >= learner.round_end {
-            let round = now.saturating_sub(learner.round_began_at);
-            learner.is_caught_up = round < self.config.election_timeout.start;
-            learner.round_end = last_index;
-            learner.round_began_at = now;
+        if leader.followers[from].match_index >= learner.round_end_index {
+            let round_duration = now.saturating_sub(learner.round_started_at);
+            learner.is_caught_up = round_duration < self.config.election_timeout.start;
+            learner.round_end_index = last_index;
+            learner.round_started_at = now;
         }
     }
 
     /// Replicates the log to a removed server that requested a pre-vote, so that it learns of its removal.
-    pub(super) fn inform_removed(&mut self, id: &NodeId) {
+    pub(super) fn notify_removed_server(&mut self, id: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         if self.is_voter(id) {
             return;
@@ -285,14 +291,16 @@ impl<C: Command> Raft<C> {
                 return;
             };
             let (follower, round) = (&leader.followers[&id], leader.round);
-            let is_silent = self.now >= follower.last_heard_at + self.config.election_timeout.end;
+            let is_unresponsive =
+                self.now >= follower.last_heard_at + self.config.election_timeout.end;
             let match_index = follower.match_index;
-            let is_informed = match_index >= self.configuration_index.max(follower.removal_index)
+            let has_stored_removal = match_index
+                >= self.configuration_index.max(follower.removal_index)
                 && self.is_configuration_committed();
-            if self.learner() == Some(&id) || !(is_silent || is_informed) {
+            if self.learner() == Some(&id) || !(is_unresponsive || has_stored_removal) {
                 continue;
             }
-            if is_informed && match_index >= self.log().last_included_index() {
+            if has_stored_removal && match_index >= self.log().last_included_index() {
                 self.send_entries(&id, match_index + 1, false, round);
             }
             if let Role::Leader(leader) = &mut self.role {

@@ -147,26 +147,26 @@ pub struct Raft<C> {
     /// The leader of the current term, once a message from it has arrived.
     leader_id: Option<NodeId>,
     /// Index up to which the log is known to be identical to the current leader's log.
-    matched: Index,
+    matched_index: Index,
     /// Time of the last message from the leader.
-    leader_heard_at: Option<Duration>,
+    last_leader_contact_at: Option<Duration>,
     election_deadline: Duration,
     /// A partially received snapshot.
-    incoming: Option<IncomingSnapshot>,
+    incoming_snapshot: Option<IncomingSnapshot>,
     /// A snapshot's last included index, and the snapshot data that the driver has provided for sending to followers.
     provided_snapshot: Option<(Index, Rc<str>)>,
 
     output: Output<C>,
     /// Messages that may be sent while the last output is being written.
-    prompt_outbox: Vec<(NodeId, Packet<C>)>,
+    during_write_outbox: Vec<(NodeId, Packet<C>)>,
     /// Sender and round of the last AppendEntries request whose reply is deferred until the next output.
     delayed_reply: Option<(NodeId, u64)>,
     /// Time of the last call of [`output`](Self::output).
-    output_at: Duration,
+    last_output_at: Duration,
     /// State that was durable before the last output was taken.
-    durable: DurableState,
+    durable_state: DurableState,
     /// State that is durable once the last output is written.
-    being_written: DurableState,
+    pending_durable_state: DurableState,
 }
 
 enum Role {
@@ -199,17 +199,17 @@ impl<C: Command> Raft<C> {
             last_applied: last_included_index,
             role: Role::Follower,
             leader_id: None,
-            matched: 0,
-            leader_heard_at: None,
+            matched_index: 0,
+            last_leader_contact_at: None,
             election_deadline: Duration::ZERO,
-            incoming: None,
+            incoming_snapshot: None,
             provided_snapshot: None,
             output: Output::default(),
-            prompt_outbox: Vec::new(),
+            during_write_outbox: Vec::new(),
             delayed_reply: None,
-            output_at: Duration::ZERO,
-            durable: DurableState::default(),
-            being_written: DurableState::default(),
+            last_output_at: Duration::ZERO,
+            durable_state: DurableState::default(),
+            pending_durable_state: DurableState::default(),
             id,
             config,
             persistent,
@@ -228,7 +228,7 @@ impl<C: Command> Raft<C> {
     /// any messages that have already arrived to [`step`](Self::step) first.
     pub fn tick(&mut self, now: Duration) {
         self.advance_clock(now);
-        self.drop_unused_data();
+        self.drop_unused_snapshot_data();
         match &self.role {
             Role::Leader(_) => self.check_quorum(),
             Role::Follower | Role::Candidate(_) if self.now >= self.election_deadline => {
@@ -258,7 +258,9 @@ impl<C: Command> Raft<C> {
         self.output.committed = committed.collect();
         self.last_applied = self.commit_index;
         let mut output = std::mem::take(&mut self.output);
-        output.messages.splice(..0, self.prompt_outbox.drain(..));
+        output
+            .messages
+            .splice(..0, self.during_write_outbox.drain(..));
         output
     }
 
@@ -332,14 +334,14 @@ impl<C: Command> Raft<C> {
 impl<C: Command> fmt::Debug for Raft<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = self.role_name();
-        let (term, commit, last) = (
+        let (term, commit_index, last_index) = (
             self.current_term(),
             self.commit_index,
             self.log().last_index(),
         );
         write!(
             f,
-            "{}: {role} of term {term}, committed {commit} of {last}",
+            "{}: {role} of term {term}, committed {commit_index} of {last_index}",
             self.id
         )
     }

@@ -11,11 +11,11 @@ use crate::message::{Command, Packet, Rpc, Term};
 
 impl<C: Command> Raft<C> {
     /// Creates the admission filter for a newly created server. See [`Admission::new`] for the arguments.
-    pub fn admission(&self, stored: Option<AdmissionState>, seed: u64) -> Admission<Self> {
+    pub fn admission(&self, stored_state: Option<AdmissionState>, seed: u64) -> Admission<Self> {
         // The heartbeat interval is about the maximum network latency, so twice that interval is one round trip.
         let interval = 2 * self.config.heartbeat_interval;
         let id = self.id.clone();
-        Admission::new(self, id, &self.first_voters, stored, seed, interval)
+        Admission::new(self, id, &self.first_voters, stored_state, seed, interval)
     }
 }
 

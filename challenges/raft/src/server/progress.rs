@@ -20,9 +20,9 @@ pub(super) struct Leader {
     pub(super) round: u64,
     pub(super) reads: VecDeque<PendingRead>,
     /// Maps the index of each forwarded, uncommitted entry to the follower that forwarded it.
-    pub(super) forwarded: BTreeMap<Index, NodeId>,
+    pub(super) forwarders: BTreeMap<Index, NodeId>,
     /// Time of the last heartbeats that were sent during a write.
-    pub(super) heartbeat_at: Duration,
+    pub(super) last_heartbeat_at: Duration,
 }
 
 /// A non-voting server that is catching up in order to become a voter.
@@ -30,8 +30,8 @@ pub(super) struct Leader {
 pub(super) struct Learner {
     pub(super) id: NodeId,
     /// The index of the last entry when the current catch-up round began.
-    pub(super) round_end: Index,
-    pub(super) round_began_at: Duration,
+    pub(super) round_end_index: Index,
+    pub(super) round_started_at: Duration,
     /// True if the last round took less than an election timeout.
     pub(super) is_caught_up: bool,
 }
@@ -45,15 +45,15 @@ pub(super) struct Progress {
     pub(super) match_index: Index,
     /// True while the leader is searching for the last index at which the logs match. The leader then sends one request
     /// at a time.
-    pub(super) probing: bool,
+    pub(super) is_probing: bool,
     /// The last included index of the snapshot being sent, and the number of bytes that the follower has received.
-    pub(super) transfer: (Index, usize),
+    pub(super) snapshot_transfer: (Index, usize),
     /// The send time of the last request. `None` makes the next request due immediately.
     pub(super) sent_at: Option<Duration>,
     /// The time of the last reply.
     pub(super) last_heard_at: Duration,
     /// The latest round that the follower has acknowledged.
-    pub(super) answered_round: u64,
+    pub(super) acked_round: u64,
     /// The latest round that was sent to the follower.
     pub(super) sent_round: u64,
     /// True if the follower must be sent the new commit index, for example because an entry that it forwarded
@@ -76,11 +76,11 @@ impl Leader {
 
     /// Returns the time at which the next heartbeat is due.
     pub(super) fn deadline(&self, config: &Config) -> Duration {
-        let due = |follower: &Progress| match follower.sent_at {
+        let heartbeat_due_at = |follower: &Progress| match follower.sent_at {
             Some(sent_at) => sent_at + config.heartbeat_interval,
             None => Duration::ZERO,
         };
-        let earliest = self.followers.values().map(due).min();
+        let earliest = self.followers.values().map(heartbeat_due_at).min();
         earliest.unwrap_or(Duration::MAX)
     }
 }
@@ -92,11 +92,11 @@ impl Progress {
         Self {
             next_index,
             match_index: 0,
-            probing: false,
-            transfer: (0, 0),
+            is_probing: false,
+            snapshot_transfer: (0, 0),
             sent_at: None,
             last_heard_at,
-            answered_round: 0,
+            acked_round: 0,
             sent_round: 0,
             needs_commit_index: false,
             removal_index: 0,

@@ -16,15 +16,16 @@ impl<C: Command> Raft<C> {
     /// difference between its log and the other logs.
     pub fn is_quiet(&self) -> bool {
         let last_index = self.log().last_index();
-        let is_identical = match &self.role {
+        let is_in_sync = match &self.role {
             Role::Candidate(_) => false,
-            Role::Follower => self.leader_id.is_some() && self.matched == last_index,
+            Role::Follower => self.leader_id.is_some() && self.matched_index == last_index,
             Role::Leader(leader) => {
                 let mut followers = leader.followers.values();
-                leader.reads.is_empty() && followers.all(|it| it.match_index == last_index)
+                leader.reads.is_empty()
+                    && followers.all(|follower| follower.match_index == last_index)
             }
         };
-        is_identical && self.commit_index == last_index
+        is_in_sync && self.commit_index == last_index
     }
 
     /// Resumes after a period without ticks. Resets the timers as if the server had just heard from its peers.
@@ -32,7 +33,7 @@ impl<C: Command> Raft<C> {
         self.advance_clock(now);
         self.reset_election_deadline();
         if self.leader_id.is_some() {
-            self.leader_heard_at = Some(self.now);
+            self.last_leader_contact_at = Some(self.now);
         }
         if let Role::Leader(leader) = &mut self.role {
             for follower in leader.followers.values_mut() {

@@ -51,7 +51,7 @@ impl<C: Command> Raft<C> {
         Ok(())
     }
 
-    pub(super) fn read_index(&mut self, from: &NodeId, id: ReadId) {
+    pub(super) fn handle_read_index(&mut self, from: &NodeId, id: ReadId) {
         self.add_pending_read(id, Some(from.clone()));
     }
 
@@ -68,10 +68,10 @@ impl<C: Command> Raft<C> {
     }
 
     /// Handles the leader's reply, which implies that everything up to `index` is committed. This server's
-    /// log is known to match the leader's only up to `matched`.
-    pub(super) fn read_index_reply(&mut self, id: ReadId, index: Index) {
+    /// log is known to match the leader's only up to `matched_index`.
+    pub(super) fn handle_read_index_reply(&mut self, id: ReadId, index: Index) {
         if !self.is_leader() {
-            self.commit_to(index.min(self.matched));
+            self.commit_to(index.min(self.matched_index));
             self.output.reads.push((id, index));
         }
     }
@@ -88,8 +88,8 @@ impl<C: Command> Raft<C> {
         let mut needs_round = false;
         for read in leader.reads.iter_mut().filter(|read| read.round.is_none()) {
             read.round = Some(next_round);
-            let requester_votes = read.from.as_ref().is_some_and(|it| voters.contains(it));
-            needs_round |= leader_votes + usize::from(requester_votes) < majority;
+            let requester_is_voter = read.from.as_ref().is_some_and(|id| voters.contains(id));
+            needs_round |= leader_votes + usize::from(requester_is_voter) < majority;
         }
         if needs_round {
             leader.round = next_round;
@@ -97,7 +97,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Answers the reads that a majority has confirmed and whose index is committed.
-    pub(super) fn release_reads(&mut self) {
+    pub(super) fn release_confirmed_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
         let (majority, leader_votes) = (self.majority(), usize::from(self.is_member()));
         let commit_index = self.commit_index;
@@ -105,21 +105,22 @@ impl<C: Command> Raft<C> {
             return;
         };
         let reads = std::mem::take(&mut leader.reads);
-        let (ready, waiting): (VecDeque<_>, _) =
+        let (ready_reads, waiting_reads): (VecDeque<_>, _) =
             reads.into_iter().partition(|read: &PendingRead| {
-                let confirms = |id: &NodeId, answered: u64| {
+                let has_confirmed = |id: &NodeId, acked_round: u64| {
                     let is_requester = read.from.as_ref() == Some(id);
-                    let has_answered = read.round.is_some_and(|round| answered >= round);
-                    (is_requester || has_answered) && voters.contains(id)
+                    let has_acked = read.round.is_some_and(|round| acked_round >= round);
+                    (is_requester || has_acked) && voters.contains(id)
                 };
-                let confirming = leader.followers.iter();
-                let confirming = confirming.filter(|(id, it)| confirms(id, it.answered_round));
-                read.index <= commit_index && leader_votes + confirming.count() >= majority
+                let confirmations = leader.followers.iter();
+                let confirmations =
+                    confirmations.filter(|(id, follower)| has_confirmed(id, follower.acked_round));
+                read.index <= commit_index && leader_votes + confirmations.count() >= majority
             });
-        leader.reads = waiting;
+        leader.reads = waiting_reads;
         for PendingRead {
             id, from, index, ..
-        } in ready
+        } in ready_reads
         {
             match from {
                 None => self.output.reads.push((id, index)),

@@ -38,16 +38,16 @@ impl<C: Command> Raft<C> {
 
     /// Appends commands that a follower forwarded. A server that is not the leader drops them; the
     /// follower forwards them again once it knows the leader.
-    pub(super) fn append_forwarded(&mut self, from: &NodeId, commands: Vec<C>) {
+    pub(super) fn append_forwarded_commands(&mut self, from: &NodeId, commands: Vec<C>) {
         for command in commands {
             if !self.is_leader() {
                 return;
             }
             let index = self.append(Some(command));
             // In a small cluster, followers commit entries on their own. See `commit_with_leader`.
-            let follower_commits_itself = self.are_majority(&self.id, from);
-            if let (Role::Leader(leader), false) = (&mut self.role, follower_commits_itself) {
-                leader.forwarded.insert(index, from.clone());
+            let follower_commits_locally = self.form_majority(&self.id, from);
+            if !follower_commits_locally && let Role::Leader(leader) = &mut self.role {
+                leader.forwarders.insert(index, from.clone());
             }
         }
     }
@@ -82,7 +82,7 @@ impl<C: Command> Raft<C> {
         for nonvoter in self.nonvoters() {
             self.replicate_to(&nonvoter);
         }
-        self.release_reads();
+        self.release_confirmed_reads();
     }
 
     fn replicate_to(&mut self, peer: &NodeId) {
@@ -92,38 +92,39 @@ impl<C: Command> Raft<C> {
             return;
         };
         let follower = &leader.followers[peer];
-        let resend_due = follower
+        let is_resend_due = follower
             .sent_at
             .is_none_or(|sent_at| now >= sent_at + self.config.heartbeat_interval);
         if follower.next_index <= snapshot_index {
-            if resend_due {
+            if is_resend_due {
                 self.send_snapshot(peer);
             }
             return;
         }
-        let (round, probing) = (leader.round, follower.probing);
-        let is_due = resend_due || follower.needs_commit_index || follower.sent_round < round;
+        let (round, is_probing) = (leader.round, follower.is_probing);
+        let is_due = is_resend_due || follower.needs_commit_index || follower.sent_round < round;
         let pipeline_end = follower.match_index + self.config.pipeline_max;
         let first_index = follower.next_index;
         let mut next_index = first_index;
-        let mut is_first = true;
+        let mut is_first_message = true;
         loop {
             // While probing, only the first message and its retries carry entries.
-            let may_send = match probing {
-                true => resend_due,
-                false => next_index <= pipeline_end,
+            let may_send = if is_probing {
+                is_resend_due
+            } else {
+                next_index <= pipeline_end
             };
             let has_more = may_send && next_index <= last_index;
-            if !(has_more || is_first && is_due) {
+            if !(has_more || is_first_message && is_due) {
                 break;
             }
             let sent_count = self.send_entries(peer, next_index, may_send, round);
-            if probing {
+            if is_probing {
                 // The match point is not known yet, so `next_index` must not advance.
                 break;
             }
             next_index += sent_count;
-            is_first = false;
+            is_first_message = false;
         }
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -131,7 +132,7 @@ impl<C: Command> Raft<C> {
         let follower = leader.followers.get_mut(peer).expect("peers are followers");
         if is_due || next_index > first_index {
             // A heartbeat between two probes does not postpone the next probe.
-            if !probing || resend_due {
+            if !is_probing || is_resend_due {
                 follower.sent_at = Some(now);
             }
             follower.sent_round = round;
@@ -149,9 +150,10 @@ impl<C: Command> Raft<C> {
         with_entries: bool,
         round: u64,
     ) -> Index {
-        let entries = match with_entries {
-            true => self.log().from(next_index, self.config.message_bytes_max),
-            false => Vec::new(),
+        let entries = if with_entries {
+            self.log().from(next_index, self.config.message_bytes_max)
+        } else {
+            Vec::new()
         };
         let count = entries.len() as Index;
         let prev_log_index = next_index - 1;
@@ -171,7 +173,7 @@ impl<C: Command> Raft<C> {
 /// Storing entries on a follower.
 impl<C: Command> Raft<C> {
     /// Handles AppendEntries (Figure 2, receiver's rules 2 to 5).
-    pub(super) fn append_entries(
+    pub(super) fn handle_append_entries(
         &mut self,
         prev_log_index: Index,
         prev_log_term: Term,
@@ -182,7 +184,7 @@ impl<C: Command> Raft<C> {
         if let Err(conflict) = self.log().check(prev_log_index, prev_log_term) {
             return conflict;
         }
-        let last_new_entry = prev_log_index + entries.len() as Index;
+        let last_new_index = prev_log_index + entries.len() as Index;
         for entry in entries {
             // 3. A conflicting entry is removed, along with all later entries. An entry that is already present is
             //    kept, as are later entries, because this message may have been reordered.
@@ -192,7 +194,7 @@ impl<C: Command> Raft<C> {
             if !is_present {
                 assert!(
                     entry.index > self.commit_index,
-                    "state machine safety: {} is to replace its committed entry {}",
+                    "state machine safety: {} would overwrite its committed entry {}",
                     self.id,
                     entry.index
                 );
@@ -200,12 +202,12 @@ impl<C: Command> Raft<C> {
             }
         }
         // Entries in this server's snapshot match too, because they are committed and so the leader has them.
-        let matched = last_new_entry.max(self.log().last_included_index());
-        self.matched = self.matched.max(matched);
+        let match_index = last_new_index.max(self.log().last_included_index());
+        self.matched_index = self.matched_index.max(match_index);
         // 5. Adopt the leader's commit index, but only as far as the logs are known to match.
-        self.commit_to(leader_commit.min(self.matched));
+        self.commit_to(leader_commit.min(self.matched_index));
         self.commit_with_leader();
-        Appended::Matched(matched)
+        Appended::Matched(match_index)
     }
 
     /// Commits the entries that both the leader and this follower have, if the two form a majority (in a cluster of two
@@ -213,33 +215,38 @@ impl<C: Command> Raft<C> {
     /// the current term therefore *is* committed, whether or not the leader has learned of the commit yet (§5.3,
     /// §5.4.2). The follower can then reply to its client without another message from the leader.
     ///
-    /// This method relies on `matched`, not on the length of the log. `matched` advances only on messages of the
-    /// current term, and the leader's log only grows during a term.
+    /// This method relies on `matched_index`, not on the length of the log. `matched_index` advances only on messages
+    /// of the current term, and the leader's log only grows during a term.
     ///
     /// As a consequence, the leader's own `commit_index` may lag behind what a follower's client has seen. Module
     /// [`reads`](super::reads) takes this lag into account.
     fn commit_with_leader(&mut self) {
         let leader_id = self.leader_id.as_ref();
-        if leader_id.is_some_and(|leader| self.are_majority(leader, &self.id))
-            && self.log().term_at(self.matched) == Some(self.current_term())
+        if leader_id.is_some_and(|leader| self.form_majority(leader, &self.id))
+            && self.log().term_at(self.matched_index) == Some(self.current_term())
         {
-            self.commit_to(self.matched);
+            self.commit_to(self.matched_index);
         }
     }
 }
 
 /// Counting acknowledgements on the leader.
 impl<C: Command> Raft<C> {
-    pub(super) fn append_entries_reply(&mut self, from: &NodeId, outcome: Appended, round: u64) {
+    pub(super) fn handle_append_entries_reply(
+        &mut self,
+        from: &NodeId,
+        outcome: Appended,
+        round: u64,
+    ) {
         let Some(follower) = self.record_reply(from) else {
             return;
         };
-        follower.answered_round = follower.answered_round.max(round);
+        follower.acked_round = follower.acked_round.max(round);
         match outcome {
             Appended::Matched(match_index) => {
                 follower.match_index = follower.match_index.max(match_index);
                 follower.next_index = follower.next_index.max(match_index + 1);
-                follower.probing = false;
+                follower.is_probing = false;
                 self.record_learner_progress(from);
                 self.advance_commit_index();
             }
@@ -247,7 +254,7 @@ impl<C: Command> Raft<C> {
                 prev_log_index,
                 term,
                 index,
-            } => self.back_up(from, prev_log_index, term, index),
+            } => self.rewind_next_index(from, prev_log_index, term, index),
         }
     }
 
@@ -265,7 +272,13 @@ impl<C: Command> Raft<C> {
 
     /// Moves `next_index` back after a conflict (§5.3), past all entries of the conflicting term at
     /// once.
-    fn back_up(&mut self, from: &NodeId, prev_log_index: Index, term: Option<Term>, index: Index) {
+    fn rewind_next_index(
+        &mut self,
+        from: &NodeId,
+        prev_log_index: Index,
+        term: Option<Term>,
+        index: Index,
+    ) {
         let last_of_conflicting_term = term.and_then(|term| self.log().last_of_term(term));
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -281,13 +294,13 @@ impl<C: Command> Raft<C> {
         // Ignore a late reply to an earlier message.
         let is_late = prev_log_index <= follower.match_index
             || prev_log_index >= follower.next_index
-            || (follower.probing && prev_log_index != follower.next_index - 1);
+            || (follower.is_probing && prev_log_index != follower.next_index - 1);
         if is_late {
             return;
         }
         let next_index = last_of_conflicting_term.map_or(index, |last| last + 1);
         follower.next_index = next_index.clamp(follower.match_index + 1, prev_log_index);
-        follower.probing = true;
+        follower.is_probing = true;
         follower.sent_at = None;
     }
 
@@ -321,8 +334,8 @@ impl<C: Command> Raft<C> {
                 follower.needs_commit_index = true;
             }
         }
-        let uncommitted = leader.forwarded.split_off(&(index + 1));
-        for forwarder in std::mem::replace(&mut leader.forwarded, uncommitted).into_values() {
+        let uncommitted = leader.forwarders.split_off(&(index + 1));
+        for forwarder in std::mem::replace(&mut leader.forwarders, uncommitted).into_values() {
             if let Some(follower) = leader.followers.get_mut(&forwarder) {
                 follower.needs_commit_index = true;
             }

@@ -57,8 +57,8 @@ impl<C: Command> Raft<C> {
     /// [local](super::Config::local_snapshots), a follower is waiting for it, and the data has not been provided yet.
     pub fn snapshot_to_provide(&self) -> Option<&Snapshot> {
         let snapshot = self.persistent.snapshot.as_ref()?;
-        let is_wanted = self.config.local_snapshots && self.is_sending_snapshot();
-        (is_wanted && self.data_to_send(snapshot).is_none()).then_some(snapshot)
+        let is_needed = self.config.local_snapshots && self.is_sending_snapshot();
+        (is_needed && self.snapshot_data_to_send(snapshot).is_none()).then_some(snapshot)
     }
 
     /// Provides the current snapshot's data in a form that other servers can read. All servers must provide
@@ -68,8 +68,9 @@ impl<C: Command> Raft<C> {
         self.provided_snapshot = Some((snapshot_index, data));
         if let Role::Leader(leader) = &mut self.role {
             let followers = leader.followers.values_mut();
-            let waiting = followers.filter(|follower| follower.next_index <= snapshot_index);
-            waiting.for_each(|follower| follower.sent_at = None);
+            let waiting_followers =
+                followers.filter(|follower| follower.next_index <= snapshot_index);
+            waiting_followers.for_each(|follower| follower.sent_at = None);
         }
     }
 
@@ -80,10 +81,10 @@ impl<C: Command> Raft<C> {
             return false;
         };
         let snapshot_index = self.log().last_included_index();
-        let silence_limit = self.config.election_timeout.end;
+        let timeout = self.config.election_timeout.end;
         let mut followers = leader.followers.values();
-        followers.any(|it| {
-            it.next_index <= snapshot_index && self.now < it.last_heard_at + silence_limit
+        followers.any(|follower| {
+            follower.next_index <= snapshot_index && self.now < follower.last_heard_at + timeout
         })
     }
 
@@ -94,23 +95,22 @@ impl<C: Command> Raft<C> {
         let Role::Leader(leader) = &self.role else {
             return false;
         };
-        let silence_limit = self.config.election_timeout.end;
+        let timeout = self.config.election_timeout.end;
         let is_lagging = |follower: &Progress| {
-            follower.next_index <= self.last_applied
-                && self.now < follower.last_heard_at + silence_limit
+            follower.next_index <= self.last_applied && self.now < follower.last_heard_at + timeout
         };
         self.log().entries().len() < MAX_KEPT_ENTRIES && leader.followers.values().any(is_lagging)
     }
 
     /// Drops the provided snapshot data if no follower is waiting for it anymore.
-    pub(super) fn drop_unused_data(&mut self) {
+    pub(super) fn drop_unused_snapshot_data(&mut self) {
         if self.provided_snapshot.is_some() && !self.is_sending_snapshot() {
             self.provided_snapshot = None;
         }
     }
 
     /// Returns the data to send for a snapshot, if it is available.
-    fn data_to_send(&self, snapshot: &Snapshot) -> Option<Rc<str>> {
+    fn snapshot_data_to_send(&self, snapshot: &Snapshot) -> Option<Rc<str>> {
         if !self.config.local_snapshots {
             return Some(Rc::clone(&snapshot.data));
         }
@@ -126,22 +126,23 @@ impl<C: Command> Raft<C> {
         let Some(snapshot) = self.persistent.snapshot.clone() else {
             return;
         };
-        let (data, now) = (self.data_to_send(&snapshot), self.now);
+        let (data, now) = (self.snapshot_data_to_send(&snapshot), self.now);
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         let follower = leader.followers.get_mut(peer).expect("peers are followers");
         follower.sent_at = Some(now);
-        let (index, received_bytes) = follower.transfer;
+        let (transfer_index, received_bytes) = follower.snapshot_transfer;
         let is_boundary = data
             .as_ref()
-            .is_none_or(|it| it.is_char_boundary(received_bytes));
+            .is_none_or(|data| data.is_char_boundary(received_bytes));
         // Chunks of an older snapshot do not count toward this one.
-        let offset = match index == snapshot.last_included_index {
-            true if is_boundary => received_bytes,
-            _ => 0,
+        let offset = if transfer_index == snapshot.last_included_index && is_boundary {
+            received_bytes
+        } else {
+            0
         };
-        follower.transfer = (snapshot.last_included_index, offset);
+        follower.snapshot_transfer = (snapshot.last_included_index, offset);
         let (chunk, done) = match &data {
             Some(data) => {
                 let end = chunk_end(data, offset, self.config.message_bytes_max);
@@ -162,7 +163,7 @@ impl<C: Command> Raft<C> {
 
     /// Handles InstallSnapshot (Figure 13, receiver's rules 2 to 8). Returns how many bytes of the snapshot have
     /// arrived, and whether this server's state now includes the snapshot.
-    pub(super) fn install_snapshot(
+    pub(super) fn handle_install_snapshot(
         &mut self,
         last_included: (Index, Term),
         voters: Option<Voters>,
@@ -173,45 +174,47 @@ impl<C: Command> Raft<C> {
         let (last_included_index, last_included_term) = last_included;
         // This server has already committed the snapshot's entries, so report the snapshot as installed.
         if last_included_index <= self.commit_index {
-            self.matched = self.matched.max(last_included_index);
+            self.matched_index = self.matched_index.max(last_included_index);
             return (0, true);
         }
-        let mut incoming = match self.incoming.take() {
-            Some(incoming) if incoming.last_included == last_included => incoming,
+        let mut incoming_snapshot = match self.incoming_snapshot.take() {
+            Some(incoming_snapshot) if incoming_snapshot.last_included == last_included => {
+                incoming_snapshot
+            }
             _ => IncomingSnapshot {
                 last_included,
                 data: String::new(),
             },
         };
-        if offset == incoming.data.len() {
-            incoming.data.push_str(data);
+        if offset == incoming_snapshot.data.len() {
+            incoming_snapshot.data.push_str(data);
             if done {
                 let snapshot = Snapshot {
                     last_included_index,
                     last_included_term,
                     voters,
-                    data: incoming.data.into(),
+                    data: incoming_snapshot.data.into(),
                 };
                 let received = snapshot.data.len();
-                self.restore(snapshot);
+                self.restore_snapshot(snapshot);
                 return (received, true);
             }
         }
-        let received = incoming.data.len();
-        self.incoming = Some(incoming);
+        let received = incoming_snapshot.data.len();
+        self.incoming_snapshot = Some(incoming_snapshot);
         (received, false)
     }
 
-    fn restore(&mut self, snapshot: Snapshot) {
+    fn restore_snapshot(&mut self, snapshot: Snapshot) {
         let last_included_index = snapshot.last_included_index;
         self.persist(Record::Snapshot(snapshot.clone()));
-        self.matched = self.matched.max(last_included_index);
+        self.matched_index = self.matched_index.max(last_included_index);
         self.commit_to(last_included_index);
         self.last_applied = last_included_index;
         self.output.snapshot = Some(snapshot);
     }
 
-    pub(super) fn install_snapshot_reply(
+    pub(super) fn handle_install_snapshot_reply(
         &mut self,
         from: &NodeId,
         last_included_index: Index,
@@ -224,19 +227,19 @@ impl<C: Command> Raft<C> {
         if installed {
             follower.match_index = follower.match_index.max(last_included_index);
             follower.next_index = follower.next_index.max(last_included_index + 1);
-        } else if follower.transfer == (last_included_index, received) {
+        } else if follower.snapshot_transfer == (last_included_index, received) {
             // Ignore a duplicate or late reply. A lost chunk is resent after the heartbeat interval.
             return;
-        } else if follower.transfer.0 == last_included_index {
-            follower.transfer.1 = received;
+        } else if follower.snapshot_transfer.0 == last_included_index {
+            follower.snapshot_transfer.1 = received;
         }
         follower.sent_at = None;
     }
 }
 
-/// Returns the end offset of a chunk of about `bytes_max` bytes. The offset is always on a character boundary.
-fn chunk_end(data: &str, offset: usize, bytes_max: usize) -> usize {
-    let mut end = (offset + bytes_max.max(4)).min(data.len());
+/// Returns the end offset of a chunk of about `max_bytes` bytes. The offset is always on a character boundary.
+fn chunk_end(data: &str, offset: usize, max_bytes: usize) -> usize {
+    let mut end = (offset + max_bytes.max(4)).min(data.len());
     while !data.is_char_boundary(end) {
         end -= 1;
     }

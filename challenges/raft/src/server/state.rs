@@ -7,7 +7,7 @@ use crate::message::{Command, Entry, Index, Term};
 
 /// The maximum number of reported entries. Only the tail of the log is reported, because that is the part worth
 /// comparing between servers.
-const ENTRIES_MAX: usize = 16;
+const MAX_DISPLAYED_ENTRIES: usize = 16;
 
 /// A server's role, term and log tail, for visualization.
 #[derive(Debug, Serialize)]
@@ -16,14 +16,14 @@ pub struct ShownState {
     term: Term,
     #[serde(skip_serializing_if = "Option::is_none")]
     voted_for: Option<String>,
-    log: Vec<ShownEntry>,
+    log: Vec<DisplayEntry>,
     /// Number of entries before the first one in `log`.
     before: Index,
     committed: Index,
 }
 
 #[derive(Debug, Serialize)]
-struct ShownEntry {
+struct DisplayEntry {
     term: Term,
     entry: String,
 }
@@ -32,15 +32,15 @@ impl<C: Command> Raft<C> {
     /// Returns this server's state for visualization. `label_of` returns a short label for a command.
     pub fn shown(&self, label_of: impl Fn(&C) -> String) -> ShownState {
         let entries = self.log().entries();
-        let tail = &entries[entries.len().saturating_sub(ENTRIES_MAX)..];
-        let text = |entry: &Entry<C>| match (&entry.command, &entry.voters) {
+        let tail = &entries[entries.len().saturating_sub(MAX_DISPLAYED_ENTRIES)..];
+        let entry_label = |entry: &Entry<C>| match (&entry.command, &entry.voters) {
             (Some(command), _) => label_of(command),
             (None, Some(voters)) => format!("voters {}", voters.join(" ")),
             (None, None) => String::new(),
         };
-        let log = tail.iter().map(|entry| ShownEntry {
+        let log = tail.iter().map(|entry| DisplayEntry {
             term: entry.term,
-            entry: text(entry),
+            entry: entry_label(entry),
         });
         ShownState {
             role: self.role_name(),

@@ -27,13 +27,17 @@ impl<C: Command> Raft<C> {
             Rpc::PreVote {
                 last_log_index,
                 last_log_term,
-            } => self.pre_vote(from, last_log_index, last_log_term),
-            Rpc::PreVoteReply { granted, voters } => self.pre_vote_reply(from, granted, voters),
+            } => self.handle_pre_vote(from, last_log_index, last_log_term),
+            Rpc::PreVoteReply { granted, voters } => {
+                self.handle_pre_vote_reply(from, granted, voters)
+            }
             Rpc::RequestVote {
                 last_log_index,
                 last_log_term,
-            } => self.request_vote(from, last_log_index, last_log_term),
-            Rpc::RequestVoteReply { vote_granted } => self.request_vote_reply(from, vote_granted),
+            } => self.handle_request_vote(from, last_log_index, last_log_term),
+            Rpc::RequestVoteReply { vote_granted } => {
+                self.handle_request_vote_reply(from, vote_granted)
+            }
             Rpc::AppendEntries {
                 prev_log_index,
                 prev_log_term,
@@ -41,13 +45,17 @@ impl<C: Command> Raft<C> {
                 leader_commit,
                 round,
             } => {
-                self.follow(from);
-                let outcome =
-                    self.append_entries(prev_log_index, prev_log_term, entries, leader_commit);
+                self.follow_leader(from);
+                let outcome = self.handle_append_entries(
+                    prev_log_index,
+                    prev_log_term,
+                    entries,
+                    leader_commit,
+                );
                 self.reply_to_append_entries(from, outcome, round);
             }
             Rpc::AppendEntriesReply { outcome, round } => {
-                self.append_entries_reply(from, outcome, round);
+                self.handle_append_entries_reply(from, outcome, round);
             }
             Rpc::InstallSnapshot {
                 last_included_index,
@@ -57,10 +65,10 @@ impl<C: Command> Raft<C> {
                 data,
                 done,
             } => {
-                self.follow(from);
+                self.follow_leader(from);
                 let last_included = (last_included_index, last_included_term);
                 let (received, installed) =
-                    self.install_snapshot(last_included, voters, offset, &data, done);
+                    self.handle_install_snapshot(last_included, voters, offset, &data, done);
                 let reply = Rpc::InstallSnapshotReply {
                     last_included_index,
                     received,
@@ -72,10 +80,10 @@ impl<C: Command> Raft<C> {
                 last_included_index,
                 received,
                 installed,
-            } => self.install_snapshot_reply(from, last_included_index, received, installed),
-            Rpc::Propose { commands } => self.append_forwarded(from, commands),
-            Rpc::ReadIndex { id } => self.read_index(from, id),
-            Rpc::ReadIndexReply { id, index } => self.read_index_reply(id, index),
+            } => self.handle_install_snapshot_reply(from, last_included_index, received, installed),
+            Rpc::Propose { commands } => self.append_forwarded_commands(from, commands),
+            Rpc::ReadIndex { id } => self.handle_read_index(from, id),
+            Rpc::ReadIndexReply { id, index } => self.handle_read_index_reply(id, index),
         }
     }
 
@@ -115,7 +123,7 @@ impl<C: Command> Raft<C> {
                 };
                 self.send(from, reply);
             }
-            Rpc::Propose { commands } => self.append_forwarded(from, commands),
+            Rpc::Propose { commands } => self.append_forwarded_commands(from, commands),
             Rpc::PreVoteReply { .. }
             | Rpc::RequestVoteReply { .. }
             | Rpc::AppendEntriesReply { .. }

@@ -5,21 +5,21 @@ use raft::{Config, Note, Rpc};
 
 use crate::cluster::{Cluster, TimedCluster};
 
-const THREE: &[usize] = &[0, 1, 2];
-const FIVE: &[usize] = &[0, 1, 2, 3, 4];
+const THREE_SERVERS: &[usize] = &[0, 1, 2];
+const FIVE_SERVERS: &[usize] = &[0, 1, 2, 3, 4];
 
 /// Returns a cluster in which server 0 is the leader and every server has applied command `a`.
-fn started_cluster(all: &[usize]) -> TimedCluster {
-    let mut sim = TimedCluster::new(all.len(), Config::default());
-    sim.run(300, all);
+fn started_cluster(servers: &[usize]) -> TimedCluster {
+    let mut sim = TimedCluster::new(servers.len(), Config::default());
+    sim.run(300, servers);
     sim.write("a");
-    sim.run(200, all);
-    sim.assert_applied(all, &["a"]);
+    sim.run(200, servers);
+    sim.assert_applied(servers, &["a"]);
     sim
 }
 
 #[test]
-fn first_start_sends_the_same_packets_at_the_same_times_as_without_admission() {
+fn admission_does_not_change_bootstrap_traffic() {
     for size in 1..=5 {
         let packets = |cluster: Cluster| {
             let mut sim = TimedCluster::new(size, Config::default());
@@ -40,21 +40,21 @@ fn first_start_sends_the_same_packets_at_the_same_times_as_without_admission() {
 }
 
 #[test]
-fn quorum_starts_a_cluster_and_the_remaining_server_joins_later() {
-    for absent in 0..3 {
-        let present: Vec<usize> = (0..3).filter(|i| *i != absent).collect();
+fn remaining_server_joins_after_quorum_bootstrap() {
+    for absent_server in 0..3 {
+        let present_servers: Vec<usize> = (0..3).filter(|i| *i != absent_server).collect();
         let mut sim = TimedCluster::new(3, Config::default());
-        sim.run(2000, &present);
+        sim.run(2000, &present_servers);
         sim.write("a");
-        sim.run(200, &present);
-        sim.assert_applied(&present, &["a"]);
-        sim.run(500, THREE);
-        sim.assert_applied(THREE, &["a"]);
+        sim.run(200, &present_servers);
+        sim.assert_applied(&present_servers, &["a"]);
+        sim.run(500, THREE_SERVERS);
+        sim.assert_applied(THREE_SERVERS, &["a"]);
     }
 }
 
 #[test]
-fn founder_that_missed_the_first_election_needs_no_roll_call() {
+fn founder_is_admitted_despite_missing_the_first_election() {
     let mut sim = TimedCluster::new(3, Config::default());
     sim.run_with(300, |message| {
         message.to != 2 || matches!(message.packet.rpc, Rpc::PreVote { .. })
@@ -65,44 +65,44 @@ fn founder_that_missed_the_first_election_needs_no_roll_call() {
 }
 
 #[test]
-fn follower_is_repaired_under_an_unchanged_leader() {
-    for all in [THREE, FIVE] {
-        let mut sim = started_cluster(all);
+fn follower_recovers_from_disk_loss_without_an_election() {
+    for servers in [THREE_SERVERS, FIVE_SERVERS] {
+        let mut sim = started_cluster(servers);
         sim.replace_disk(2);
-        sim.run(400, all);
-        sim.assert_applied(all, &["a"]);
+        sim.run(400, servers);
+        sim.assert_applied(servers, &["a"]);
         assert_eq!(sim.cluster.raft(0).current_term(), 1);
     }
 }
 
 #[test]
-fn every_server_can_be_replaced_in_turn_including_the_leader() {
-    for all in [&[0, 1], THREE, FIVE] {
-        let mut sim = started_cluster(all);
-        for &i in all {
+fn cluster_survives_rolling_disk_replacement() {
+    for servers in [&[0, 1], THREE_SERVERS, FIVE_SERVERS] {
+        let mut sim = started_cluster(servers);
+        for &i in servers {
             sim.replace_disk(i);
-            sim.run(3000, all);
-            sim.assert_applied(all, &["a"]);
+            sim.run(3000, servers);
+            sim.assert_applied(servers, &["a"]);
         }
     }
 }
 
 #[test]
-fn replaced_server_waits_for_the_only_other_holder_of_a_committed_entry() {
-    let mut sim = started_cluster(THREE);
+fn election_waits_for_the_only_up_to_date_server() {
+    let mut sim = started_cluster(THREE_SERVERS);
     sim.write("b");
     sim.run(200, &[0, 1]);
     sim.replace_disk(1);
     sim.run(5000, &[1, 2]);
     assert_eq!(sim.leader(), None);
-    sim.run(2000, THREE);
-    sim.assert_applied(THREE, &["a", "b"]);
+    sim.run(2000, THREE_SERVERS);
+    sim.assert_applied(THREE_SERVERS, &["a", "b"]);
 }
 
 /// The leader fails after server 1 has been admitted with a new disk, but before server 1 has received any entry.
 #[test]
-fn admitted_server_elects_no_candidate_that_lacks_its_lost_entries() {
-    let mut sim = started_cluster(THREE);
+fn readmitted_server_does_not_vote_for_a_stale_candidate() {
+    let mut sim = started_cluster(THREE_SERVERS);
     sim.write("b");
     sim.run(200, &[0, 1]);
     sim.replace_disk(1);
@@ -116,13 +116,13 @@ fn admitted_server_elects_no_candidate_that_lacks_its_lost_entries() {
     sim.cluster.start(1);
     sim.run(5000, &[1, 2]);
     assert_eq!(sim.leader(), None);
-    sim.run(2000, THREE);
-    sim.assert_applied(THREE, &["a", "b"]);
+    sim.run(2000, THREE_SERVERS);
+    sim.assert_applied(THREE_SERVERS, &["a", "b"]);
 }
 
 #[test]
-fn server_of_five_is_repaired_while_another_is_down() {
-    let mut sim = started_cluster(FIVE);
+fn five_server_cluster_repairs_a_lost_disk_with_one_server_down() {
+    let mut sim = started_cluster(FIVE_SERVERS);
     sim.replace_disk(3);
     sim.run(2000, &[0, 1, 2, 3]);
     sim.assert_applied(&[3], &["a"]);
@@ -135,9 +135,9 @@ fn server_of_five_is_repaired_while_another_is_down() {
 /// Server 1 votes for server 4 in term 2 and then loses its disk. Server 4 needs one more vote. If server 1 now
 /// helped the leader of term 1 to commit `b`, server 4 could still win without `b`.
 #[test]
-fn vote_of_a_lost_disk_still_fences_the_old_leader() {
-    let mut sim = started_cluster(FIVE);
-    let mut delayed = Vec::new();
+fn forgotten_vote_still_fences_the_old_leader() {
+    let mut sim = started_cluster(FIVE_SERVERS);
+    let mut delayed_messages = Vec::new();
     sim.run(10, &[]);
     for i in [1, 3] {
         sim.cluster
@@ -147,7 +147,7 @@ fn vote_of_a_lost_disk_still_fences_the_old_leader() {
     sim.run_with(60, |message| {
         let is_vote = matches!(message.packet.rpc, Rpc::RequestVote { .. });
         if is_vote && message.to == 3 {
-            delayed.push(message.clone());
+            delayed_messages.push(message.clone());
             return false;
         }
         matches!((message.from, message.to), (4, 1 | 3) | (1 | 3, 4))
@@ -164,25 +164,25 @@ fn vote_of_a_lost_disk_still_fences_the_old_leader() {
     sim.write("b");
     sim.run(100, &[0, 1, 2]);
     sim.assert_applied(&[0], &["a"]);
-    sim.cluster.deliver(delayed.remove(0));
+    sim.cluster.deliver(delayed_messages.remove(0));
     sim.run(50, &[3, 4]);
     assert_eq!(sim.leader(), Some(4));
-    sim.run(2000, FIVE);
-    sim.assert_applied(FIVE, &["a"]);
+    sim.run(2000, FIVE_SERVERS);
+    sim.assert_applied(FIVE_SERVERS, &["a"]);
 }
 
 #[test]
-fn two_empty_servers_recover_from_the_survivor_instead_of_starting_over() {
-    let mut sim = started_cluster(THREE);
+fn two_empty_servers_recover_from_the_surviving_server() {
+    let mut sim = started_cluster(THREE_SERVERS);
     sim.replace_disk(0);
     sim.replace_disk(1);
-    sim.run(3000, THREE);
-    sim.assert_applied(THREE, &["a"]);
+    sim.run(3000, THREE_SERVERS);
+    sim.assert_applied(THREE_SERVERS, &["a"]);
 }
 
 /// Server 2 has been cut off since the first start, so it is empty too.
 #[test]
-fn server_that_missed_the_bootstrap_forms_no_second_cluster_with_a_replaced_server() {
+fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
     for contacts_leader in [false, true] {
         let mut sim = TimedCluster::new(3, Config::default());
         while sim.leader().is_none() {
@@ -197,13 +197,13 @@ fn server_that_missed_the_bootstrap_forms_no_second_cluster_with_a_replaced_serv
         }
         sim.run(5000, &[1, 2]);
         assert!(!sim.cluster.raft(1).is_leader() && !sim.cluster.raft(2).is_leader());
-        sim.run(4000, THREE);
-        sim.assert_applied(THREE, &["a"]);
+        sim.run(4000, THREE_SERVERS);
+        sim.assert_applied(THREE_SERVERS, &["a"]);
     }
 }
 
 #[test]
-fn staggered_quorum_logs_why_it_waits_and_bootstraps_after_a_joint_restart() {
+fn staggered_quorum_warns_and_bootstraps_after_simultaneous_restart() {
     let mut sim = TimedCluster::new(3, Config::default());
     sim.run(2000, &[0]);
     sim.replace_disk(1);
@@ -226,30 +226,30 @@ fn staggered_servers_bootstrap_once_all_have_responded() {
         sim.run(2000, &[]);
         sim.replace_disk(i);
     }
-    sim.run(1500, THREE);
+    sim.run(1500, THREE_SERVERS);
     assert!(sim.leader().is_some());
 }
 
 #[test]
-fn delayed_notes_of_the_first_start_do_not_admit_a_later_disk() {
+fn stale_bootstrap_messages_do_not_admit_a_replaced_server() {
     let mut sim = TimedCluster::new(3, Config::default());
-    let mut delayed = Vec::new();
+    let mut delayed_messages = Vec::new();
     sim.run_with(300, |message| {
-        delayed.extend(message.note.is_some().then(|| message.clone()));
+        delayed_messages.extend(message.note.is_some().then(|| message.clone()));
         true
     });
     assert!(
-        delayed
+        delayed_messages
             .iter()
-            .any(|it| matches!(it.note, Some(Note::New { .. })))
+            .any(|message| matches!(message.note, Some(Note::New { .. })))
     );
     for i in 0..3 {
         sim.replace_disk(i);
-        for message in delayed.iter().filter(|message| message.to == i) {
+        for message in delayed_messages.iter().filter(|message| message.to == i) {
             sim.cluster.deliver(message.clone());
         }
         sim.run(1000, &[]);
         assert!(!sim.is_admitted(i), "server {i}");
-        sim.run(3000, THREE);
+        sim.run(3000, THREE_SERVERS);
     }
 }

@@ -83,21 +83,21 @@ fn written_records_are_recovered_with_the_next_boot_number() {
 fn torn_last_frame_is_truncated_and_reported() {
     let intact_disks = Disks::default();
     write_log(&intact_disks);
-    let mut lengths = Vec::new();
-    intact_disks.damage("n1", |bytes| lengths.extend(frame_starts(bytes)));
-    let last = *lengths.last().expect("there are frames");
+    let mut frame_offsets = Vec::new();
+    intact_disks.damage("n1", |bytes| frame_offsets.extend(frame_starts(bytes)));
+    let last_frame_start = *frame_offsets.last().expect("there are frames");
     let mut length = 0;
     intact_disks.damage("n1", |bytes| length = bytes.len());
-    for torn_at in last + 1..length {
+    for torn_at in last_frame_start + 1..length {
         let disks = Disks::default();
         write_log(&disks);
         disks.damage("n1", |bytes| bytes.truncate(torn_at));
         let recovered = reopen(&disks).expect("a torn end is not damage");
         assert_eq!(recovered.persistent.log.last_index(), 2);
-        let remark = recovered.remark.expect("recovery remarks on it");
+        let warning = recovered.remark.expect("recovery reports the truncation");
         assert!(
-            remark.contains(&format!("cut off {} bytes", torn_at - last)),
-            "{remark}"
+            warning.contains(&format!("cut off {} bytes", torn_at - last_frame_start)),
+            "{warning}"
         );
 
         // Records that are appended after this recovery must survive the next crash.
@@ -110,41 +110,41 @@ fn torn_last_frame_is_truncated_and_reported() {
 }
 
 #[test]
-fn damage_before_the_last_frame_is_refused() {
-    let mut starts = Vec::new();
+fn corruption_before_the_last_frame_is_rejected() {
+    let mut frame_offsets = Vec::new();
     let intact_disks = Disks::default();
     write_log(&intact_disks);
-    intact_disks.damage("n1", |bytes| starts.extend(frame_starts(bytes)));
-    let last = *starts.last().expect("there are frames");
-    for byte in 0..last {
+    intact_disks.damage("n1", |bytes| frame_offsets.extend(frame_starts(bytes)));
+    let last_frame_start = *frame_offsets.last().expect("there are frames");
+    for offset in 0..last_frame_start {
         let disks = Disks::default();
         write_log(&disks);
-        disks.damage("n1", |bytes| bytes[byte] ^= 0x10);
+        disks.damage("n1", |bytes| bytes[offset] ^= 0x10);
         let error = reopen(&disks).err().expect("damage is refused");
-        let frame = starts
+        let frame_start = frame_offsets
             .iter()
             .rev()
-            .find(|start| **start <= byte)
+            .find(|start| **start <= offset)
             .expect("a frame");
         assert!(
             error
                 .text
-                .contains(&format!("the disk of n1 is damaged at byte {frame}")),
+                .contains(&format!("the disk of n1 is damaged at byte {frame_start}")),
             "{error}"
         );
     }
 }
 
 #[test]
-fn intact_frame_of_another_program_is_refused() {
+fn frame_from_another_program_is_rejected() {
     let disks = Disks::default();
     let mut rng = ChaCha8Rng::seed_from_u64(0);
-    let wal = Wal::recover::<Foreign>(Box::new(disks.open("n1", &mut rng)), 1024);
+    let wal = Wal::recover::<ForeignCommand>(Box::new(disks.open("n1", &mut rng)), 1024);
     let mut wal = wal.expect("an empty disk").wal;
     let record = Record::Entry(Entry {
         index: 1,
         term: 1,
-        command: Some(Foreign("x".into())),
+        command: Some(ForeignCommand("x".into())),
         voters: None,
     });
     block_on(wal.write(vec![record])).expect("memory can be written");
@@ -153,9 +153,9 @@ fn intact_frame_of_another_program_is_refused() {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Foreign(String);
+struct ForeignCommand(String);
 
-impl Command for Foreign {
+impl Command for ForeignCommand {
     fn size_bytes(&self) -> usize {
         0
     }
@@ -164,7 +164,7 @@ impl Command for Foreign {
 /// A power loss between a write and its sync keeps the synced bytes and a prefix of the unsynced bytes.
 #[test]
 fn power_loss_loses_only_unsynced_bytes() {
-    let (mut kept, mut lost) = (0, 0);
+    let (mut kept_count, mut lost_count) = (0, 0);
     for seed in 0..200 {
         let disks = Disks::new(Duration::from_millis(5));
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -181,20 +181,20 @@ fn power_loss_loses_only_unsynced_bytes() {
                 .await
                 .expect("memory can be written");
             // The sync takes five milliseconds; the power fails after three.
-            let unsynced = wal.write(vec![entry(2, 1)]);
-            let outcome = tokio::time::timeout(Duration::from_millis(3), unsynced).await;
+            let unsynced_write = wal.write(vec![entry(2, 1)]);
+            let outcome = tokio::time::timeout(Duration::from_millis(3), unsynced_write).await;
             assert!(outcome.is_err(), "the sync was not finished");
         });
         let recovered = recover(disks.open("n1", &mut rng)).expect("a torn end is not damage");
         assert_eq!(recovered.persistent.current_term, 1);
         match recovered.persistent.log.last_index() {
-            1 => lost += 1,
-            2 => kept += 1,
+            1 => lost_count += 1,
+            2 => kept_count += 1,
             index => panic!("an index of {index} was never written"),
         }
     }
-    assert!(lost > 0, "no seed lost anything");
-    assert!(kept > 0, "no seed kept unsynced bytes");
+    assert!(lost_count > 0, "no seed lost anything");
+    assert!(kept_count > 0, "no seed kept unsynced bytes");
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn log_accepts_appends_after_rewrite_from_snapshot() {
 }
 
 #[test]
-fn damaged_snapshot_is_refused_although_it_is_the_last_frame() {
+fn corrupt_snapshot_in_the_last_frame_is_rejected() {
     let disks = Disks::default();
     let mut wal = reopen(&disks).expect("an empty disk").wal;
     block_on(wal.rewrite(vec![vote(2)])).expect("memory can be written");
@@ -227,7 +227,7 @@ fn damaged_snapshot_is_refused_although_it_is_the_last_frame() {
 }
 
 #[test]
-fn real_file_keeps_records_and_is_replaced_atomically() {
+fn file_disk_persists_appends_and_rewrites() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let open = || recover(FileDisk::open(dir.path(), "n1").expect("a file"));
     block_on(async {
@@ -259,7 +259,7 @@ fn real_file_keeps_records_and_is_replaced_atomically() {
 fn frame_starts(bytes: &[u8]) -> Vec<usize> {
     let starts = bytes.windows(4).enumerate();
     starts
-        .filter(|(_, it)| it == b"RAFT")
+        .filter(|(_, window)| window == b"RAFT")
         .map(|(start, _)| start)
         .collect()
 }
@@ -267,22 +267,22 @@ fn frame_starts(bytes: &[u8]) -> Vec<usize> {
 #[test]
 fn settings_survive_later_writes_and_a_rewrite() {
     let disks = Disks::default();
-    let stored = || {
+    let stored_settings = || {
         let disk = disks.open("n1", &mut ChaCha8Rng::seed_from_u64(0));
         let log = Wal::scan(Box::new(disk), |_: Record<Op>| {}).expect("an undamaged disk");
         log.settings().cloned()
     };
     write_log(&disks);
-    assert_eq!(stored(), None);
+    assert_eq!(stored_settings(), None);
 
     let mut wal = reopen(&disks).expect("an undamaged disk").wal;
     wal.store_settings("eight shards".into());
     for term in [3, 4] {
         block_on(wal.write(vec![vote(term)])).expect("memory can be written");
     }
-    assert_eq!(stored(), Some("eight shards".into()));
+    assert_eq!(stored_settings(), Some("eight shards".into()));
 
     let mut wal = reopen(&disks).expect("an undamaged disk").wal;
     block_on(wal.rewrite(vec![vote(4)])).expect("memory can be written");
-    assert_eq!(stored(), Some("eight shards".into()));
+    assert_eq!(stored_settings(), Some("eight shards".into()));
 }

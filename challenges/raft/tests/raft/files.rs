@@ -11,9 +11,9 @@ use tempfile::TempDir;
 use crate::disk::block_on;
 
 /// The directory of a node. In these tests, each log record is a plain number.
-struct Dir(TempDir);
+struct TestDir(TempDir);
 
-impl Dir {
+impl TestDir {
     fn new() -> Self {
         Self(tempfile::tempdir().expect("a temporary directory"))
     }
@@ -47,57 +47,60 @@ impl Dir {
     }
 
     /// Asserts that recovery rejects a bit flip in any byte of the log, and a truncation to any length of at least
-    /// `shortest` bytes.
-    fn assert_damage_is_refused(&self, shortest: usize) {
+    /// `min_length` bytes.
+    fn assert_corruption_is_rejected(&self, min_length: usize) {
         let log = self.read("raft.log");
-        let truncations = (shortest..log.len()).map(|length| log[..length].to_vec());
+        let truncations = (min_length..log.len()).map(|length| log[..length].to_vec());
         let flips = (0..log.len()).map(|offset| {
             let mut flipped = log.clone();
             flipped[offset] ^= 1;
             flipped
         });
-        for damaged in truncations.chain(flips) {
-            self.write("raft.log", &damaged);
+        for damaged_log in truncations.chain(flips) {
+            self.write("raft.log", &damaged_log);
             let error = self.recover().err().expect("damage is refused");
             assert!(error.text.contains("refusing to start"), "{error}");
-            assert_eq!(self.read("raft.log"), damaged);
+            assert_eq!(self.read("raft.log"), damaged_log);
         }
     }
 }
 
 #[test]
 fn damaged_snapshot_is_not_mistaken_for_a_torn_write() {
-    Dir::with_snapshot().assert_damage_is_refused(0);
+    TestDir::with_snapshot().assert_corruption_is_rejected(0);
 }
 
 /// Without `raft.synced`, a log that was truncated to zero bytes is indistinguishable from a new log.
 #[test]
-fn damaged_snapshot_is_refused_without_a_synced_length() {
-    let dir = Dir::with_snapshot();
+fn damaged_snapshot_is_rejected_even_without_a_synced_length() {
+    let dir = TestDir::with_snapshot();
     fs::remove_file(dir.path("raft.synced")).expect("the file exists");
-    dir.assert_damage_is_refused(1);
+    dir.assert_corruption_is_rejected(1);
     assert!(!dir.path("raft.synced").exists());
 }
 
 /// If the power fails during a sync, `raft.synced` keeps its old value. The log may then end with any prefix of the
 /// frame, possibly followed by zeros.
 #[test]
-fn frame_that_was_never_synced_is_dropped() {
-    for (dir, synced_records) in [(Dir::new(), vec![]), (Dir::with_snapshot(), vec![2])] {
+fn torn_unsynced_frame_is_dropped() {
+    for (dir, synced_records) in [
+        (TestDir::new(), vec![]),
+        (TestDir::with_snapshot(), vec![2]),
+    ] {
         let (mut wal, _) = dir.recover().expect("an intact directory");
-        let (before, synced) = (dir.read("raft.log"), dir.read("raft.synced"));
+        let (log_before, synced_file) = (dir.read("raft.log"), dir.read("raft.synced"));
         block_on(wal.write(vec![3])).expect("it is writable");
         drop(wal);
-        let after = dir.read("raft.log");
-        for kept_bytes in before.len()..after.len() {
-            for length in [kept_bytes, after.len()] {
-                let mut torn = after[..kept_bytes].to_vec();
-                torn.resize(length, 0);
-                dir.write("raft.log", &torn);
-                dir.write("raft.synced", &synced);
+        let log_after = dir.read("raft.log");
+        for kept_bytes in log_before.len()..log_after.len() {
+            for length in [kept_bytes, log_after.len()] {
+                let mut torn_log = log_after[..kept_bytes].to_vec();
+                torn_log.resize(length, 0);
+                dir.write("raft.log", &torn_log);
+                dir.write("raft.synced", &synced_file);
                 let (_, records) = dir.recover().expect("a torn write is not damage");
                 assert_eq!(records, synced_records);
-                assert_eq!(dir.read("raft.log"), before);
+                assert_eq!(dir.read("raft.log"), log_before);
             }
         }
     }
@@ -105,22 +108,22 @@ fn frame_that_was_never_synced_is_dropped() {
 
 /// The test makes the rename fail, which leaves the same files as a crash just before the rename.
 #[test]
-fn crash_during_a_rewrite_leaves_a_log_that_opens() {
-    let old = vec![1; 10];
-    for new in [vec![2], vec![2; 20]] {
-        let dir = Dir::new();
+fn log_is_recoverable_after_a_crash_during_rewrite() {
+    let old_records = vec![1; 10];
+    for new_records in [vec![2], vec![2; 20]] {
+        let dir = TestDir::new();
         let (mut wal, _) = dir.recover().expect("a new directory");
-        block_on(wal.write(old.clone())).expect("it is writable");
+        block_on(wal.write(old_records.clone())).expect("it is writable");
         let log = dir.read("raft.log");
         fs::remove_file(dir.path("raft.log")).expect("the file exists");
         fs::create_dir(dir.path("raft.log")).expect("it is writable");
-        block_on(wal.rewrite(new.clone())).expect_err("a file cannot replace a directory");
+        block_on(wal.rewrite(new_records.clone())).expect_err("a file cannot replace a directory");
         drop(wal);
         fs::remove_dir(dir.path("raft.log")).expect("the directory exists");
-        let synced = dir.read("raft.synced");
-        for (log, records) in [(log, &old), (dir.read("raft.new"), &new)] {
+        let synced_file = dir.read("raft.synced");
+        for (log, records) in [(log, &old_records), (dir.read("raft.new"), &new_records)] {
             dir.write("raft.log", &log);
-            dir.write("raft.synced", &synced);
+            dir.write("raft.synced", &synced_file);
             assert_eq!(dir.recover().expect("a crash is not damage").1, *records);
         }
     }
@@ -128,7 +131,7 @@ fn crash_during_a_rewrite_leaves_a_log_that_opens() {
 
 #[test]
 fn directory_stays_locked_after_a_rewrite() {
-    let dir = Dir::new();
+    let dir = TestDir::new();
     let (mut wal, _) = dir.recover().expect("a new directory");
     block_on(wal.rewrite(vec![1])).expect("it is writable");
     let error = FileDisk::open(dir.0.path(), "n0").err();

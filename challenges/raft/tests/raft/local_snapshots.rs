@@ -18,9 +18,9 @@ fn cluster() -> Cluster {
     Cluster::new(3, 3, config, 1)
 }
 
-/// Ticks all servers until `time` has elapsed, and delivers all messages.
-fn run(cluster: &mut Cluster, time: Duration) {
-    for _ in 0..time.as_millis() / TICK.as_millis() {
+/// Ticks all servers until `duration` has elapsed, and delivers all messages.
+fn run(cluster: &mut Cluster, duration: Duration) {
+    for _ in 0..duration.as_millis() / TICK.as_millis() {
         for i in 0..3 {
             cluster.advance_clock(i, TICK);
             cluster.process_output(i);
@@ -36,45 +36,48 @@ fn run(cluster: &mut Cluster, time: Duration) {
 }
 
 fn leader(cluster: &Cluster) -> usize {
-    let is_leading = |i: &usize| {
+    let is_leader = |i: &usize| {
         let raft = cluster.servers[*i].raft.as_ref();
         raft.is_some_and(raft::Raft::is_leader)
     };
-    (0..3).find(is_leading).expect("there is a leader")
+    (0..3).find(is_leader).expect("there is a leader")
 }
 
 /// Returns a cluster, the index of its leader, and the index of a crashed follower. The leader has compacted the
 /// entries that the follower is missing.
-fn with_outdated_server() -> (Cluster, usize, usize) {
+fn cluster_with_lagging_follower() -> (Cluster, usize, usize) {
     let mut cluster = cluster();
     run(&mut cluster, Duration::from_secs(2));
     let leader = leader(&cluster);
-    let outdated = (leader + 1) % 3;
-    cluster.crash(outdated, true);
+    let follower = (leader + 1) % 3;
+    cluster.crash(follower, true);
     for op in 0..10 {
         let op = Op(format!("op {op}"));
-        cluster.raft(leader).propose(op).expect("it leads");
+        cluster
+            .raft(leader)
+            .propose(op)
+            .expect("the server is the leader");
     }
     run(&mut cluster, Duration::from_secs(1));
     cluster.compact(leader);
-    (cluster, leader, outdated)
+    (cluster, leader, follower)
 }
 
 #[test]
-fn restarted_server_receives_the_data_that_the_driver_provides() {
-    let (mut cluster, leader, outdated) = with_outdated_server();
-    cluster.start(outdated);
+fn restarted_follower_receives_the_provided_snapshot_data() {
+    let (mut cluster, leader, follower) = cluster_with_lagging_follower();
+    cluster.start(follower);
     run(&mut cluster, Duration::from_secs(2));
-    assert_eq!(cluster.servers[outdated].state.len(), 10);
-    let received = cluster.raft(outdated).persistent().snapshot.clone();
+    assert_eq!(cluster.servers[follower].state.len(), 10);
+    let received = cluster.raft(follower).persistent().snapshot.clone();
     let data = received.expect("it has received the snapshot").data;
     assert!(data.starts_with('['), "{data}");
     assert!(!cluster.raft(leader).is_sending_snapshot());
 }
 
 #[test]
-fn data_is_not_requested_while_the_follower_is_silent() {
-    let (mut cluster, leader, _) = with_outdated_server();
+fn snapshot_data_is_not_requested_for_an_unresponsive_follower() {
+    let (mut cluster, leader, _) = cluster_with_lagging_follower();
     for _ in 0..100 {
         run(&mut cluster, TICK);
         let raft = cluster.raft(leader);
@@ -83,8 +86,8 @@ fn data_is_not_requested_while_the_follower_is_silent() {
 }
 
 #[test]
-fn snapshot_of_the_same_index_replaces_the_data() {
-    let (mut cluster, leader, _) = with_outdated_server();
+fn compacting_at_the_same_index_replaces_snapshot_data() {
+    let (mut cluster, leader, _) = cluster_with_lagging_follower();
     let raft = cluster.raft(leader);
     let index = raft.persistent().log.last_included_index();
     let records = raft.compact(index, "other files".into());

@@ -14,14 +14,14 @@ struct Server {
 }
 
 impl Server {
-    /// Starts a follower of term 1 in a cluster of five. Its log has `entries` entries, all from term 1.
-    fn follower(entries: Index) -> Self {
+    /// Starts a follower of term 1 in a cluster of five. Its log has `entry_count` entries, all from term 1.
+    fn follower(entry_count: Index) -> Self {
         let mut persistent = Persistent::default();
         persistent.replay(Record::Term {
             current_term: 1,
             voted_for: None,
         });
-        for index in 1..=entries {
+        for index in 1..=entry_count {
             persistent.replay(Record::Entry(entry(index)));
         }
         let ids = ["n0", "n1", "n2", "n3", "n4"].map(NodeId::from);
@@ -32,9 +32,9 @@ impl Server {
     }
 
     /// Starts a follower that has durably stored entry 1 from `n1`, the leader of term 1, and acknowledged it.
-    fn acknowledging_follower() -> Self {
+    fn follower_with_durable_entry() -> Self {
         let mut server = Self::follower(0);
-        server.receive("n1", 1, append(0, vec![entry(1)]));
+        server.receive("n1", 1, append_request(0, vec![entry(1)]));
         server.raft.output();
         // Take a second output, which tells the server that the first one is durable.
         server.raft.output();
@@ -43,8 +43,8 @@ impl Server {
 
     /// Creates a server that has just been elected in term 2. The server has sent its first entry and received no
     /// reply.
-    fn leader(earlier_entries: Index) -> Self {
-        let mut server = Self::follower(earlier_entries);
+    fn leader(earlier_entry_count: Index) -> Self {
+        let mut server = Self::follower(earlier_entry_count);
         server.advance_clock(server.raft.deadline());
         for voter in ["n1", "n2"] {
             let (granted, voters) = (true, None);
@@ -58,8 +58,8 @@ impl Server {
         server
     }
 
-    fn advance_clock(&mut self, time: Duration) {
-        self.now += time;
+    fn advance_clock(&mut self, duration: Duration) {
+        self.now += duration;
         self.raft.tick(self.now);
     }
 
@@ -68,7 +68,7 @@ impl Server {
     }
 
     /// Returns the messages that may be sent when the current write has been running for `elapsed`.
-    fn sent_during_write(&mut self, elapsed: Duration) -> Vec<Rpc<Op>> {
+    fn messages_during_write(&mut self, elapsed: Duration) -> Vec<Rpc<Op>> {
         let messages = self.raft.prompt_messages(self.now + elapsed);
         messages.into_iter().map(|(_, packet)| packet.rpc).collect()
     }
@@ -84,7 +84,7 @@ fn entry(index: Index) -> Entry<Op> {
 }
 
 /// Creates an AppendEntries request whose preceding entry, if any, is from term 1.
-fn append(prev_log_index: Index, entries: Vec<Entry<Op>>) -> Rpc<Op> {
+fn append_request(prev_log_index: Index, entries: Vec<Entry<Op>>) -> Rpc<Op> {
     Rpc::AppendEntries {
         prev_log_index,
         prev_log_term: prev_log_index.min(1),
@@ -109,37 +109,40 @@ fn new_leader_waits_four_election_timeouts_for_its_first_replies() {
 }
 
 #[test]
-fn heartbeat_is_answered_at_once_during_a_write() {
-    let mut follower = Server::acknowledging_follower();
-    follower.receive("n1", 1, append(1, Vec::new()));
-    let sent = follower.sent_during_write(Duration::ZERO);
-    assert_eq!(sent, [reply(Appended::Matched(1))]);
+fn heartbeat_is_answered_immediately_during_a_write() {
+    let mut follower = Server::follower_with_durable_entry();
+    follower.receive("n1", 1, append_request(1, Vec::new()));
+    let messages = follower.messages_during_write(Duration::ZERO);
+    assert_eq!(messages, [reply(Appended::Matched(1))]);
 }
 
 #[test]
-fn new_entry_is_answered_with_the_durable_index_until_the_write_limit() {
+fn follower_sends_interim_ack_only_within_the_slow_write_limit() {
     let limit = Config::default().slow_write_limit;
-    let sent_after = |elapsed| {
-        let mut follower = Server::acknowledging_follower();
-        follower.receive("n1", 1, append(1, vec![entry(2)]));
-        follower.sent_during_write(elapsed)
+    let messages_after = |elapsed| {
+        let mut follower = Server::follower_with_durable_entry();
+        follower.receive("n1", 1, append_request(1, vec![entry(2)]));
+        follower.messages_during_write(elapsed)
     };
-    let just_before = limit - Duration::from_millis(1);
-    assert_eq!(sent_after(just_before), [reply(Appended::Matched(1))]);
-    assert_eq!(sent_after(limit), []);
+    let just_before_limit = limit - Duration::from_millis(1);
+    assert_eq!(
+        messages_after(just_before_limit),
+        [reply(Appended::Matched(1))]
+    );
+    assert_eq!(messages_after(limit), []);
 }
 
 /// The durable match index refers to the previous leader's log. The new leader may have different entries there.
 #[test]
-fn new_leader_gets_no_answer_before_its_term_is_durable() {
-    let mut follower = Server::acknowledging_follower();
-    follower.receive("n2", 2, append(0, Vec::new()));
-    assert_eq!(follower.sent_during_write(Duration::ZERO), []);
-    assert_eq!(follower.sent_during_write(Duration::from_secs(1)), []);
+fn follower_does_not_reply_until_the_new_term_is_durable() {
+    let mut follower = Server::follower_with_durable_entry();
+    follower.receive("n2", 2, append_request(0, Vec::new()));
+    assert_eq!(follower.messages_during_write(Duration::ZERO), []);
+    assert_eq!(follower.messages_during_write(Duration::from_secs(1)), []);
 }
 
 #[test]
-fn late_conflict_resends_no_acknowledged_entry() {
+fn leader_does_not_resend_acked_entries_after_a_late_conflict() {
     let mut leader = Server::leader(3);
     leader.receive("n1", 2, reply(Appended::Matched(1)));
     let empty_log_conflict = Appended::Conflict {
@@ -148,9 +151,9 @@ fn late_conflict_resends_no_acknowledged_entry() {
         index: 1,
     };
     leader.receive("n1", 2, reply(empty_log_conflict));
-    let sent = leader.raft.output().messages;
-    let [(_, Packet { rpc, .. })] = &sent[..] else {
-        panic!("expected one probe: {sent:?}");
+    let messages = leader.raft.output().messages;
+    let [(_, Packet { rpc, .. })] = &messages[..] else {
+        panic!("expected one probe: {messages:?}");
     };
     let resumes_after_entry_1 = matches!(
         rpc,
@@ -163,7 +166,7 @@ fn late_conflict_resends_no_acknowledged_entry() {
 }
 
 #[test]
-fn follower_learns_at_once_that_its_forwarded_command_is_committed() {
+fn forwarding_follower_is_notified_of_commit_immediately() {
     let mut leader = Server::leader(0);
     let commands = vec![Op("x".to_owned())];
     leader.receive("n4", 2, Rpc::Propose { commands });
@@ -171,9 +174,9 @@ fn follower_learns_at_once_that_its_forwarded_command_is_committed() {
     for follower in ["n1", "n2"] {
         leader.receive(follower, 2, reply(Appended::Matched(2)));
     }
-    let sent = leader.raft.output().messages;
-    let [(to, Packet { rpc, .. })] = &sent[..] else {
-        panic!("expected one message: {sent:?}");
+    let messages = leader.raft.output().messages;
+    let [(to, Packet { rpc, .. })] = &messages[..] else {
+        panic!("expected one message: {messages:?}");
     };
     assert_eq!(&**to, "n4");
     let announces_commit = matches!(

@@ -27,7 +27,7 @@ struct Cluster {
 
 impl Cluster {
     /// Creates a cluster that has a leader, with one command committed everywhere.
-    fn settled() -> Self {
+    fn with_committed_command() -> Self {
         let ids = ["n0", "n1", "n2"].map(NodeId::from);
         let servers = (0..).zip(&ids).map(|(seed, id)| {
             let raft = Raft::new(
@@ -45,7 +45,10 @@ impl Cluster {
         };
         cluster.run(Duration::from_secs(2));
         let leader = cluster.leader();
-        cluster.servers[leader].1.propose(Op).expect("it leads");
+        cluster.servers[leader]
+            .1
+            .propose(Op)
+            .expect("the server is the leader");
         cluster.run(Duration::from_secs(1));
         cluster
     }
@@ -55,21 +58,21 @@ impl Cluster {
         leader.expect("there is a leader")
     }
 
-    /// Ticks all servers for `time` and delivers all messages. Returns the number of messages.
-    fn run(&mut self, time: Duration) -> usize {
-        let end = self.now + time;
-        let mut count = 0;
+    /// Ticks all servers for `duration` and delivers all messages. Returns the number of messages.
+    fn run(&mut self, duration: Duration) -> usize {
+        let end = self.now + duration;
+        let mut message_count = 0;
         while self.now < end {
             self.now += TICK;
             for (_, raft) in &mut self.servers {
                 raft.tick(self.now);
             }
             loop {
-                let messages = self.output();
+                let messages = self.take_messages();
                 if messages.is_empty() {
                     break;
                 }
-                count += messages.len();
+                message_count += messages.len();
                 for (from, to, packet) in messages {
                     let receiver = self.servers.iter_mut().find(|(id, _)| *id == to);
                     let (_, raft) = receiver.expect("members send to members");
@@ -77,32 +80,35 @@ impl Cluster {
                 }
             }
         }
-        count
+        message_count
     }
 
-    fn output(&mut self) -> Vec<(NodeId, NodeId, Packet<Op>)> {
-        let mut all = Vec::new();
+    fn take_messages(&mut self) -> Vec<(NodeId, NodeId, Packet<Op>)> {
+        let mut all_messages = Vec::new();
         for (id, raft) in &mut self.servers {
             let Output { messages, .. } = raft.output();
-            let sent = messages.into_iter();
-            all.extend(sent.map(|(to, packet)| (id.clone(), to, packet)));
+            let messages = messages.into_iter();
+            all_messages.extend(messages.map(|(to, packet)| (id.clone(), to, packet)));
         }
-        all
+        all_messages
     }
 }
 
 #[test]
-fn settled_cluster_is_quiet_until_a_command_arrives() {
-    let mut cluster = Cluster::settled();
+fn idle_cluster_is_quiet_until_a_command_arrives() {
+    let mut cluster = Cluster::with_committed_command();
     assert!(cluster.servers.iter().all(|(_, raft)| raft.is_quiet()));
     let leader = cluster.leader();
-    cluster.servers[leader].1.propose(Op).expect("it leads");
+    cluster.servers[leader]
+        .1
+        .propose(Op)
+        .expect("the server is the leader");
     assert!(!cluster.servers[leader].1.is_quiet());
 }
 
 #[test]
 fn resumed_cluster_keeps_its_leader_and_term() {
-    let mut cluster = Cluster::settled();
+    let mut cluster = Cluster::with_committed_command();
     let (leader, term) = (cluster.leader(), cluster.servers[0].1.current_term());
     cluster.now += LONG_PAUSE;
     for (_, raft) in &mut cluster.servers {
@@ -114,8 +120,8 @@ fn resumed_cluster_keeps_its_leader_and_term() {
 }
 
 #[test]
-fn resumed_followers_replace_a_leader_that_is_gone() {
-    let mut cluster = Cluster::settled();
+fn resumed_followers_replace_a_dead_leader() {
+    let mut cluster = Cluster::with_committed_command();
     let leader = cluster.leader();
     let removed_leader = cluster.servers.remove(leader).0;
     cluster.now += LONG_PAUSE;
@@ -128,7 +134,7 @@ fn resumed_followers_replace_a_leader_that_is_gone() {
         for (_, raft) in &mut cluster.servers {
             raft.tick(cluster.now);
         }
-        for (from, to, packet) in cluster.output() {
+        for (from, to, packet) in cluster.take_messages() {
             if to == removed_leader {
                 continue;
             }

@@ -36,8 +36,8 @@ impl Disk for FailingDisk {
 
     fn sync(&mut self) -> Written<'_> {
         match self.syncs_left.get().checked_sub(1) {
-            Some(left) => {
-                self.syncs_left.set(left);
+            Some(remaining) => {
+                self.syncs_left.set(remaining);
                 self.disk.sync()
             }
             None => Box::pin(async { Err(io::Error::other("input/output error")) }),
@@ -102,17 +102,17 @@ impl Node for Counter {
 /// After a failed sync, the contents of the disk are unknown. The node exits with an error, and the client does not
 /// receive a definite answer.
 #[test]
-fn node_whose_disk_fails_ends_with_an_error() {
+fn disk_failure_terminates_the_node_with_an_error() {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build();
     let scenario = async {
         let (link, to_node, mut from_node) = Link::in_memory();
         let syncs_left = Rc::new(Cell::new(10));
-        let disk_syncs = Rc::clone(&syncs_left);
+        let disk_syncs_left = Rc::clone(&syncs_left);
         let make_node = move |cx: &Context| {
             let disk = FailingDisk {
                 disk: Disks::default().open(cx.id(), &mut cx.rng()),
-                syncs_left: disk_syncs,
+                syncs_left: disk_syncs_left,
             };
             let options = Options::with_request_timeout(Duration::from_millis(900));
             Replica::new(cx, disk, options).map(Counter)
@@ -140,10 +140,13 @@ fn node_whose_disk_fails_ends_with_an_error() {
             error.contains("the disk failed: input/output error"),
             "{error}"
         );
-        let rest: Vec<String> = std::iter::from_fn(|| from_node.try_recv().ok()).collect();
+        let remaining_replies: Vec<String> =
+            std::iter::from_fn(|| from_node.try_recv().ok()).collect();
         assert!(
-            !rest.iter().any(|reply| reply.contains("add_ok")),
-            "{rest:?}"
+            !remaining_replies
+                .iter()
+                .any(|reply| reply.contains("add_ok")),
+            "{remaining_replies:?}"
         );
     };
     runtime

@@ -16,21 +16,22 @@ struct Schedule {
     cluster: Cluster,
     invariants: Invariants,
     rng: ChaCha8Rng,
-    proposed: u64,
-    reads: u64,
+    proposal_count: u64,
+    read_count: u64,
     counts: Counts,
     weights: Weights,
     /// The side of the partition that each server is on.
-    sides: Vec<bool>,
-    disks: DiskFaults,
+    partition_sides: Vec<bool>,
+    disk_faults: DiskFaults,
 }
 
 /// The effect of a crash on a server's disk.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DiskFaults {
-    Survive,
+    /// Disks survive every crash.
+    None,
     /// One disk at a time may be lost, and servers use the admission protocol.
-    MayBeLost,
+    DiskLoss,
 }
 
 /// The probabilities of events. They are sampled for each schedule, because some bugs appear only with an unusual mix
@@ -40,16 +41,16 @@ struct Weights {
     /// snapshot, and configuration change.
     steps: [u32; 7],
     /// Maximum length of a clock tick. A tick that exceeds the election timeout starts an election.
-    tick_max_ms: u64,
-    in_order: f64,
-    duplicated: f64,
-    lost: f64,
+    max_tick_ms: u64,
+    in_order_probability: f64,
+    duplication_probability: f64,
+    loss_probability: f64,
     /// The probability that a step starts or heals a partition.
-    partition: f64,
+    partition_probability: f64,
     /// The probability that a server's output is taken after a step.
-    output_taken: f64,
+    output_probability: f64,
     /// Probability that the write of an output is still in progress at the next step.
-    slow_write: f64,
+    slow_write_probability: f64,
 }
 
 impl Weights {
@@ -66,13 +67,13 @@ impl Weights {
         ];
         Self {
             steps,
-            tick_max_ms: [50, 200, 600, 1_500][rng.random_range(0..4)],
-            in_order: rng.random_range(0.3..1.0),
-            duplicated: rng.random_range(0.0..0.2),
-            lost: rng.random_range(0.0..0.2),
-            partition: [0.0, 0.003, 0.02][rng.random_range(0..3)],
-            output_taken: rng.random_range(0.5..1.0),
-            slow_write: [0.0, 0.2, 0.8][rng.random_range(0..3)],
+            max_tick_ms: [50, 200, 600, 1_500][rng.random_range(0..4)],
+            in_order_probability: rng.random_range(0.3..1.0),
+            duplication_probability: rng.random_range(0.0..0.2),
+            loss_probability: rng.random_range(0.0..0.2),
+            partition_probability: [0.0, 0.003, 0.02][rng.random_range(0..3)],
+            output_probability: rng.random_range(0.5..1.0),
+            slow_write_probability: [0.0, 0.2, 0.8][rng.random_range(0..3)],
         }
     }
 }
@@ -84,8 +85,8 @@ struct Counts {
     reads_served: usize,
     crashes: usize,
     lost_disks: usize,
-    restored: usize,
-    prompt_messages: usize,
+    restored_snapshots: usize,
+    messages_during_writes: usize,
     interrupted_writes: usize,
     /// Committed configurations.
     configurations: usize,
@@ -94,9 +95,9 @@ struct Counts {
 }
 
 impl Schedule {
-    /// Creates a schedule for `size` servers. If `first_voters` is less than `size`, the schedule includes membership
-    /// changes.
-    fn new(size: usize, first_voters: usize, disks: DiskFaults, seed: u64) -> Self {
+    /// Creates a schedule for `size` servers. If `initial_voter_count` is less than `size`, the schedule includes
+    /// membership changes.
+    fn new(size: usize, initial_voter_count: usize, disk_faults: DiskFaults, seed: u64) -> Self {
         let config = Config {
             message_bytes_max: 12,
             pipeline_max: 8,
@@ -104,20 +105,20 @@ impl Schedule {
             ..Config::default()
         };
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let cluster = Cluster::new(size, first_voters, config, seed);
+        let cluster = Cluster::new(size, initial_voter_count, config, seed);
         Self {
-            cluster: match disks {
-                DiskFaults::Survive => cluster,
-                DiskFaults::MayBeLost => cluster.with_admission(),
+            cluster: match disk_faults {
+                DiskFaults::None => cluster,
+                DiskFaults::DiskLoss => cluster.with_admission(),
             },
-            disks,
+            disk_faults,
             invariants: Invariants::default(),
-            weights: Weights::sample(&mut rng, first_voters < size),
+            weights: Weights::sample(&mut rng, initial_voter_count < size),
             rng,
-            proposed: 0,
-            reads: 0,
+            proposal_count: 0,
+            read_count: 0,
             counts: Counts::default(),
-            sides: vec![false; size],
+            partition_sides: vec![false; size],
         }
     }
 
@@ -126,24 +127,25 @@ impl Schedule {
     }
 
     fn step(&mut self) {
-        if self.rng.random_bool(self.weights.partition) {
+        if self.rng.random_bool(self.weights.partition_probability) {
             let is_cut = self.rng.random_bool(0.7);
-            let sides = self.sides.iter_mut();
-            sides.for_each(|side| *side = is_cut && self.rng.random_bool(0.5));
+            let partition_sides = self.partition_sides.iter_mut();
+            partition_sides.for_each(|side| *side = is_cut && self.rng.random_bool(0.5));
         }
         let weights = self.weights.steps;
         let mut roll = self.rng.random_range(0..weights.iter().sum());
         let mut is_step_kind = |kind: usize| {
-            let hit = roll < weights[kind];
+            let is_hit = roll < weights[kind];
             roll = roll.wrapping_sub(weights[kind]);
-            hit
+            is_hit
         };
         let i = if is_step_kind(0) {
             self.deliver()
         } else if is_step_kind(1) {
             let i = self.random_server();
-            let time = self.rng.random_range(1..self.weights.tick_max_ms);
-            self.cluster.advance_clock(i, Duration::from_millis(time));
+            let elapsed_ms = self.rng.random_range(1..self.weights.max_tick_ms);
+            self.cluster
+                .advance_clock(i, Duration::from_millis(elapsed_ms));
             i
         } else if is_step_kind(2) {
             self.propose()
@@ -156,15 +158,15 @@ impl Schedule {
         } else {
             self.change_voters()
         };
-        self.counts.prompt_messages += match self.cluster.servers[i].writing {
-            Some(_) => self.cluster.send_promptly(i),
+        self.counts.messages_during_writes += match self.cluster.servers[i].pending_output {
+            Some(_) => self.cluster.send_during_write(i),
             None => 0,
         };
         // Several inputs may arrive before a driver takes the output.
-        if self.rng.random_bool(self.weights.output_taken) {
+        if self.rng.random_bool(self.weights.output_probability) {
             self.finish_write(i);
             self.cluster.begin_write(i);
-            if !self.rng.random_bool(self.weights.slow_write) {
+            if !self.rng.random_bool(self.weights.slow_write_probability) {
                 self.finish_write(i);
             }
         }
@@ -175,11 +177,11 @@ impl Schedule {
         let i = self.random_server();
         let server = &self.cluster.servers[i];
         self.counts.crashes += usize::from(server.raft.is_some());
-        self.counts.interrupted_writes += usize::from(server.writing.is_some());
-        let is_written = self.rng.random_bool(0.5);
-        self.cluster.crash(i, is_written);
+        self.counts.interrupted_writes += usize::from(server.pending_output.is_some());
+        let write_completes = self.rng.random_bool(0.5);
+        self.cluster.crash(i, write_completes);
         let mut servers = self.cluster.servers.iter().enumerate();
-        if self.disks == DiskFaults::MayBeLost
+        if self.disk_faults == DiskFaults::DiskLoss
             && servers.all(|(other, server)| other == i || server.is_repaired())
         {
             self.counts.lost_disks += usize::from(self.cluster.servers[i].is_admitted());
@@ -209,7 +211,7 @@ impl Schedule {
         let output = self.cluster.finish_write(i);
         self.counts.committed += output.committed.len();
         self.counts.reads_served += output.reads.len();
-        self.counts.restored += usize::from(output.snapshot.is_some());
+        self.counts.restored_snapshots += usize::from(output.snapshot.is_some());
         self.invariants.check(&self.cluster, i, &output);
     }
 
@@ -219,20 +221,22 @@ impl Schedule {
             return 0;
         }
         // Deliver most messages in order, so that exchanges of several messages complete.
-        let position = match self.rng.random_bool(self.weights.in_order) {
-            true => 0,
-            false => self.rng.random_range(0..network.len()),
+        let position = if self.rng.random_bool(self.weights.in_order_probability) {
+            0
+        } else {
+            self.rng.random_range(0..network.len())
         };
-        let message = match self.rng.random_bool(self.weights.duplicated) {
-            true => network[position].clone(),
-            false => network.remove(position),
+        let message = if self.rng.random_bool(self.weights.duplication_probability) {
+            network[position].clone()
+        } else {
+            network.remove(position)
         };
         if network.len() > 200 {
             network.drain(..100);
         }
         let to = message.to;
-        let is_cut = self.sides[message.from] != self.sides[to];
-        if !is_cut && !self.rng.random_bool(self.weights.lost) {
+        let is_cut = self.partition_sides[message.from] != self.partition_sides[to];
+        if !is_cut && !self.rng.random_bool(self.weights.loss_probability) {
             self.cluster.deliver(message);
         }
         to
@@ -240,8 +244,8 @@ impl Schedule {
 
     fn propose(&mut self) -> usize {
         let i = self.random_server();
-        self.proposed += 1;
-        let op = Op(format!("op {}", self.proposed));
+        self.proposal_count += 1;
+        let op = Op(format!("op {}", self.proposal_count));
         if let Some(raft) = &mut self.cluster.servers[i].raft
             && raft.propose(op.clone()).is_err()
         {
@@ -252,11 +256,11 @@ impl Schedule {
 
     fn read(&mut self) -> usize {
         let i = self.random_server();
-        self.reads += 1;
-        self.invariants.record_read(self.reads);
+        self.read_count += 1;
+        self.invariants.record_read(self.read_count);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
             // A read fails if no leader is known; that is not an error here.
-            let _ = raft.read(self.reads);
+            let _ = raft.read(self.read_count);
         }
         i
     }
@@ -264,23 +268,23 @@ impl Schedule {
     /// Lets a leader add a learner, make the learner a voter, or remove a voter. Most attempts are
     /// refused.
     fn change_voters(&mut self) -> usize {
-        let (first, other) = (self.random_server(), self.random_server());
+        let (search_start, target) = (self.random_server(), self.random_server());
         let count = self.cluster.servers.len();
-        let is_leading = |i: &usize| {
+        let is_leader = |i: &usize| {
             let raft = self.cluster.servers[*i].raft.as_ref();
             raft.is_some_and(Raft::is_leader)
         };
-        let mut rotation = (0..count).map(|i| (first + i) % count);
-        let i = rotation.find(is_leading).unwrap_or(first);
-        let id = self.cluster.names[other].clone();
+        let mut search_order = (0..count).map(|i| (search_start + i) % count);
+        let i = search_order.find(is_leader).unwrap_or(search_start);
+        let id = self.cluster.names[target].clone();
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
-            if is_removal && self.disks == DiskFaults::MayBeLost && raft.voters().len() <= 3 {
+            if is_removal && self.disk_faults == DiskFaults::DiskLoss && raft.voters().len() <= 3 {
                 // Keep at least three voters. If one of only two voters lost its disk, no leader could be elected. The
                 // empty server would then wait for the most up-to-date log, which might be on a removed server.
             } else if is_removal {
                 let is_removed = raft.remove_voter(&id).is_ok();
-                self.counts.removed_leaders += usize::from(is_removed && i == other);
+                self.counts.removed_leaders += usize::from(is_removed && i == target);
             } else if let Some(learner) = raft.learner().cloned() {
                 let is_added = raft.add_voter(&learner).is_ok();
                 if !is_added && self.rng.random_bool(0.1) {
@@ -298,28 +302,34 @@ impl Schedule {
     fn voters(&self) -> Vec<usize> {
         let latest = self.invariants.configurations.values().next_back();
         match latest {
-            Some(voters) => voters.iter().map(|it| self.cluster.index_of(it)).collect(),
-            None => (0..self.cluster.first_voters).collect(),
+            Some(voters) => voters.iter().map(|id| self.cluster.index_of(id)).collect(),
+            None => (0..self.cluster.initial_voter_count).collect(),
         }
     }
 
     /// Restarts all crashed servers and delivers all messages. The cluster must then commit a command, and every server
     /// must learn whether it is a voter.
-    fn recover(&mut self) {
+    fn assert_recovers(&mut self) {
         for i in 0..self.cluster.servers.len() {
             if self.cluster.servers[i].raft.is_none() {
                 self.cluster.start(i);
             }
             self.finish_write(i);
         }
-        self.proposed += 1;
-        let last = format!("op {}", self.proposed);
-        let mut proposed = false;
+        self.proposal_count += 1;
+        let final_command = format!("op {}", self.proposal_count);
+        let mut is_proposed = false;
         for _ in 0..2_000 {
             for i in 0..self.cluster.servers.len() {
                 self.cluster.advance_clock(i, Duration::from_millis(10));
-                if !proposed && self.cluster.raft(i).propose(Op(last.clone())).is_ok() {
-                    proposed = true;
+                if !is_proposed
+                    && self
+                        .cluster
+                        .raft(i)
+                        .propose(Op(final_command.clone()))
+                        .is_ok()
+                {
+                    is_proposed = true;
                 }
                 self.process_output(i);
             }
@@ -329,48 +339,57 @@ impl Schedule {
                 self.process_output(to);
             }
             let voters = self.voters();
-            let has_last = |i: &usize| self.cluster.servers[*i].state.contains(&last);
+            let has_final_command =
+                |i: &usize| self.cluster.servers[*i].state.contains(&final_command);
             let knows_membership = |i: usize| {
                 let raft = self.cluster.servers[i].raft.as_ref();
                 raft.is_some_and(|raft| raft.is_member() == voters.contains(&i))
             };
-            let is_recovered = voters.iter().all(has_last);
-            if proposed && is_recovered && (0..self.cluster.servers.len()).all(knows_membership) {
+            let is_recovered = voters.iter().all(has_final_command);
+            if is_proposed && is_recovered && (0..self.cluster.servers.len()).all(knows_membership)
+            {
                 return;
             }
             // The leader may have been replaced before it replicated the command.
-            let lost = voters.iter().all(|i| {
+            let is_lost = voters.iter().all(|i| {
                 let server = &self.cluster.servers[*i];
                 let log = &server.raft.as_ref().expect("all run").persistent().log;
-                let mut commands = log.entries().iter().filter_map(|it| it.command.as_ref());
-                !server.state.contains(&last) && !commands.any(|op| op.0 == last)
+                let mut commands = log
+                    .entries()
+                    .iter()
+                    .filter_map(|entry| entry.command.as_ref());
+                !server.state.contains(&final_command) && !commands.any(|op| op.0 == final_command)
             });
-            proposed &= !lost;
+            is_proposed &= !is_lost;
         }
         let voters = self.voters();
-        let states = self.cluster.servers.iter().map(|it| (&it.raft, it.applied));
+        let states = self
+            .cluster
+            .servers
+            .iter()
+            .map(|server| (&server.raft, server.applied_index));
         let states: Vec<_> = states.collect();
         panic!("the cluster does not recover: voters {voters:?}, {states:?}");
     }
 }
 
 /// Runs schedules for each pair of cluster size and initial number of voters.
-fn run_schedules(sizes: &[(usize, usize)], disks: DiskFaults, seeds: u64) -> Counts {
+fn run_schedules(sizes: &[(usize, usize)], disk_faults: DiskFaults, seed_count: u64) -> Counts {
     let mut total = Counts::default();
-    for &(size, first_voters) in sizes {
-        for seed in 0..seeds {
-            let mut schedule = Schedule::new(size, first_voters, disks, seed);
+    for &(size, initial_voter_count) in sizes {
+        for seed in 0..seed_count {
+            let mut schedule = Schedule::new(size, initial_voter_count, disk_faults, seed);
             for _ in 0..STEPS {
                 schedule.step();
             }
-            schedule.recover();
+            schedule.assert_recovers();
             let counts = schedule.counts;
             total.committed += counts.committed;
             total.reads_served += counts.reads_served;
             total.lost_disks += counts.lost_disks;
             total.crashes += counts.crashes;
-            total.restored += counts.restored;
-            total.prompt_messages += counts.prompt_messages;
+            total.restored_snapshots += counts.restored_snapshots;
+            total.messages_during_writes += counts.messages_during_writes;
             total.interrupted_writes += counts.interrupted_writes;
             total.removed_leaders += counts.removed_leaders;
             total.configurations += schedule.invariants.configurations.len();
@@ -379,29 +398,32 @@ fn run_schedules(sizes: &[(usize, usize)], disks: DiskFaults, seeds: u64) -> Cou
     total
 }
 
-fn seeds() -> u64 {
+fn seed_count() -> u64 {
     let from_env = std::env::var("EDDY_SEEDS").ok();
     from_env.map_or(20, |text| text.parse().expect("EDDY_SEEDS is a number"))
 }
 
 #[test]
-fn random_schedules_preserve_safety_in_clusters_of_three_and_five() {
-    let total = run_schedules(&[(3, 3), (5, 5)], DiskFaults::Survive, seeds());
+fn safety_holds_with_three_and_five_servers() {
+    let total = run_schedules(&[(3, 3), (5, 5)], DiskFaults::None, seed_count());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
         "{total:?}"
     );
-    assert!(total.crashes > 100 && total.restored > 10, "{total:?}");
     assert!(
-        total.prompt_messages > 100 && total.interrupted_writes > 100,
+        total.crashes > 100 && total.restored_snapshots > 10,
+        "{total:?}"
+    );
+    assert!(
+        total.messages_during_writes > 100 && total.interrupted_writes > 100,
         "{total:?}"
     );
 }
 
 #[test]
-fn random_schedules_preserve_safety_in_clusters_of_one_two_and_four() {
-    let total = run_schedules(&[(1, 1), (2, 2), (4, 4)], DiskFaults::Survive, seeds());
+fn safety_holds_with_one_two_and_four_servers() {
+    let total = run_schedules(&[(1, 1), (2, 2), (4, 4)], DiskFaults::None, seed_count());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.reads_served > 100,
@@ -410,11 +432,11 @@ fn random_schedules_preserve_safety_in_clusters_of_one_two_and_four() {
 }
 
 #[test]
-fn random_schedules_preserve_safety_while_the_configuration_changes() {
+fn safety_holds_under_configuration_changes() {
     let total = run_schedules(
         &[(3, 1), (4, 2), (5, 3), (6, 4)],
-        DiskFaults::Survive,
-        seeds(),
+        DiskFaults::None,
+        seed_count(),
     );
     eprintln!("{total:?}");
     assert!(
@@ -428,9 +450,9 @@ fn random_schedules_preserve_safety_while_the_configuration_changes() {
 }
 
 #[test]
-fn random_schedules_preserve_safety_while_disks_are_lost() {
+fn safety_holds_under_disk_loss() {
     let sizes = [(2, 2), (3, 3), (4, 4), (5, 5), (5, 3)];
-    let total = run_schedules(&sizes, DiskFaults::MayBeLost, seeds());
+    let total = run_schedules(&sizes, DiskFaults::DiskLoss, seed_count());
     eprintln!("{total:?}");
     assert!(
         total.committed > 1_000 && total.lost_disks > 100,

@@ -7,7 +7,7 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use crate::cluster::{Cluster, InFlight, Invariants, Op, describe, describe_record};
+use crate::cluster::{Cluster, InFlightMessage, Invariants, Op, describe, describe_record};
 use datadriven::{TestCase, walk};
 use raft::{Appended, Config, Entry, Record, Rpc};
 
@@ -16,80 +16,80 @@ struct Scenario {
     cluster: Cluster,
     invariants: Invariants,
     /// The links that drop all messages, as `(receiver, sender)` pairs.
-    cut: Vec<(usize, usize)>,
+    blocked_links: Vec<(usize, usize)>,
     transcript: String,
 }
 
 impl Scenario {
-    fn new(size: usize, first_voters: usize, message_bytes_max: usize) -> Self {
+    fn new(size: usize, initial_voter_count: usize, message_bytes_max: usize) -> Self {
         let config = Config {
             message_bytes_max,
             ..Config::default()
         };
         Self {
-            cluster: Cluster::new(size, first_voters, config, 0),
+            cluster: Cluster::new(size, initial_voter_count, config, 0),
             invariants: Invariants::default(),
-            cut: Vec::new(),
+            blocked_links: Vec::new(),
             transcript: String::new(),
         }
     }
 
-    fn note(&mut self, text: &str) {
+    fn record_line(&mut self, text: &str) {
         writeln!(self.transcript, "{text}").expect("writing to a string cannot fail");
     }
 
     /// Processes a server's output and records it in the transcript.
     fn process_output(&mut self, i: usize) {
         let name = self.cluster.names[i].clone();
-        let before = self.cluster.network.len();
+        let first_new_message = self.cluster.network.len();
         let output = self.cluster.process_output(i);
         for record in &output.records {
-            self.note(&format!("{name} {}", describe_record(record)));
+            self.record_line(&format!("{name} {}", describe_record(record)));
         }
         if let Some(snapshot) = &output.snapshot {
-            self.note(&format!("{name} restores {}", snapshot.data));
+            self.record_line(&format!("{name} restores {}", snapshot.data));
         }
         if let Some(entry) = output.committed.last() {
-            self.note(&format!("{name} commits {}:{}", entry.index, entry.term));
+            self.record_line(&format!("{name} commits {}:{}", entry.index, entry.term));
         }
         for (id, index) in &output.reads {
-            self.note(&format!("{name} serves read {id} from {index} on"));
+            self.record_line(&format!("{name} serves read {id} from {index} on"));
         }
         if self.cluster.servers[i].raft.is_some() && self.cluster.raft(i).is_leader() {
             let term = self.cluster.raft(i).current_term();
             if self.invariants.is_new_term(term) {
-                self.note(&format!("{name} leads term {term}"));
+                self.record_line(&format!("{name} leads term {term}"));
             }
         }
-        let sent = self.cluster.network[before..].to_vec();
-        for message in &sent {
-            self.note_message(message);
+        let sent_messages = self.cluster.network[first_new_message..].to_vec();
+        for message in &sent_messages {
+            self.record_message(message);
         }
         self.invariants.check(&self.cluster, i, &output);
     }
 
-    fn note_message(&mut self, message: &InFlight) {
+    fn record_message(&mut self, message: &InFlightMessage) {
         let (from, to) = (
             &self.cluster.names[message.from],
             &self.cluster.names[message.to],
         );
         let text = format!("  {from} → {to}: {}", describe(&message.packet));
-        self.note(&text);
+        self.record_line(&text);
     }
 
-    fn is_cut(&self, message: &InFlight) -> bool {
-        self.cut.contains(&(message.to, message.from))
+    fn is_blocked(&self, message: &InFlightMessage) -> bool {
+        self.blocked_links.contains(&(message.to, message.from))
             || self.cluster.servers[message.to].raft.is_none()
     }
 
     /// Delivers messages in order until there are none left. Messages on cut links are lost.
-    fn settle(&mut self) {
+    fn deliver_until_idle(&mut self) {
         for _ in 0..10_000 {
             if self.cluster.network.is_empty() {
                 return;
             }
             let message = self.cluster.network.remove(0);
-            if self.is_cut(&message) {
+            if self.is_blocked(&message) {
                 continue;
             }
             let to = message.to;
@@ -101,23 +101,23 @@ impl Scenario {
 
     /// Delivers or drops the messages in transit. The directive's optional `to` and `from` arguments select a receiver
     /// and a sender. With the `keep` argument, a copy of each message stays in transit.
-    fn deliver_or_drop(&mut self, args: &[(String, Vec<String>)], deliver: bool) {
-        let server_argument = |end: &str| {
-            let arg = args.iter().find(|(name, _)| name == end);
+    fn deliver_or_drop(&mut self, args: &[(String, Vec<String>)], should_deliver: bool) {
+        let server_argument = |key: &str| {
+            let arg = args.iter().find(|(name, _)| name == key);
             arg.map(|(_, names)| self.cluster.index_of(&names[0]))
         };
         let (to, from) = (server_argument("to"), server_argument("from"));
         let network = std::mem::take(&mut self.cluster.network);
-        let chosen = |message: &InFlight| {
+        let is_selected = |message: &InFlightMessage| {
             to.is_none_or(|to| to == message.to) && from.is_none_or(|from| from == message.from)
         };
-        let (chosen, others): (Vec<_>, Vec<_>) = network.into_iter().partition(chosen);
+        let (selected, others): (Vec<_>, Vec<_>) = network.into_iter().partition(is_selected);
         self.cluster.network = others;
         if args.iter().any(|(name, _)| name == "keep") {
-            self.cluster.network.extend(chosen.iter().cloned());
+            self.cluster.network.extend(selected.iter().cloned());
         }
-        for message in chosen {
-            if deliver && !self.is_cut(&message) {
+        for message in selected {
+            if should_deliver && !self.is_blocked(&message) {
                 let to = message.to;
                 self.cluster.deliver(message);
                 self.process_input(to);
@@ -128,19 +128,19 @@ impl Scenario {
     /// Processes a server's output after a delivery. During a write, sends only the messages that need not
     /// wait for the disk.
     fn process_input(&mut self, i: usize) {
-        if self.cluster.servers[i].writing.is_none() {
+        if self.cluster.servers[i].pending_output.is_none() {
             return self.process_output(i);
         }
-        let before = self.cluster.network.len();
-        self.cluster.send_promptly(i);
-        let prompt_messages = self.cluster.network[before..].to_vec();
-        for message in &prompt_messages {
-            self.note_message(message);
+        let first_new_message = self.cluster.network.len();
+        self.cluster.send_during_write(i);
+        let sent_messages = self.cluster.network[first_new_message..].to_vec();
+        for message in &sent_messages {
+            self.record_message(message);
         }
     }
 
     /// Restarts a server with a log that has one entry per element of `terms`.
-    fn write_log(&mut self, i: usize, current_term: u64, terms: &[u64]) {
+    fn restart_with_log(&mut self, i: usize, current_term: u64, terms: &[u64]) {
         let voted_for = None;
         let mut disk = vec![Record::Term {
             current_term,
@@ -164,17 +164,17 @@ impl Scenario {
             let op = Op(command);
             if let Err(e) = self.cluster.raft(i).propose(op.clone()) {
                 let name = self.cluster.names[i].clone();
-                self.note(&format!("{name} returns {e:?}"));
+                self.record_line(&format!("{name} returns {e:?}"));
                 self.cluster.raft(i).forward(vec![op]);
             }
         }
     }
 
-    fn show(&mut self, i: usize) {
+    fn record_state(&mut self, i: usize) {
         let name = self.cluster.names[i].clone();
         let state = self.cluster.servers[i].state.join(" ");
         let Some(raft) = &self.cluster.servers[i].raft else {
-            return self.note(&format!("{name} is down"));
+            return self.record_line(&format!("{name} is down"));
         };
         let log = &raft.persistent().log;
         let terms: Vec<String> = log.entries().iter().map(|e| e.term.to_string()).collect();
@@ -186,11 +186,11 @@ impl Scenario {
             "{raft:?}; log {snapshot_label}{}; state {state}",
             terms.join(" ")
         );
-        self.note(&text);
+        self.record_line(&text);
     }
 
     /// Delivers all messages addressed to a server, and leaves the resulting write in progress.
-    fn deliver_slowly(&mut self, to: usize) {
+    fn deliver_with_slow_write(&mut self, to: usize) {
         for message in std::mem::take(&mut self.cluster.network) {
             if message.to == to {
                 self.cluster.deliver(message);
@@ -201,12 +201,12 @@ impl Scenario {
         }
     }
 
-    fn wait(&mut self, i: usize, time: Duration) {
-        if self.cluster.servers[i].writing.is_some() {
+    fn wait(&mut self, i: usize, duration: Duration) {
+        if self.cluster.servers[i].pending_output.is_some() {
             // A driver does not call `tick` during a write.
-            self.cluster.servers[i].now += time;
+            self.cluster.servers[i].now += duration;
         } else {
-            self.cluster.advance_clock(i, time);
+            self.cluster.advance_clock(i, duration);
         }
         self.process_input(i);
     }
@@ -217,7 +217,7 @@ impl Scenario {
             self.invariants.record_read(id);
             if let Err(e) = self.cluster.raft(i).read(id) {
                 let name = self.cluster.names[i].clone();
-                self.note(&format!("{name} returns {e:?}"));
+                self.record_line(&format!("{name} returns {e:?}"));
             }
         }
         self.process_output(i);
@@ -235,7 +235,7 @@ impl Scenario {
             };
             if let Err(e) = outcome {
                 let name = self.cluster.names[i].clone();
-                self.note(&format!("{name} returns {e:?}"));
+                self.record_line(&format!("{name} returns {e:?}"));
             }
         }
         self.process_output(i);
@@ -245,7 +245,7 @@ impl Scenario {
         self.cluster.compact(i);
         let name = self.cluster.names[i].clone();
         let snapshot_index = self.cluster.raft(i).persistent().log.last_included_index();
-        self.note(&format!(
+        self.record_line(&format!(
             "{name} replaces its log up to {snapshot_index} by a snapshot"
         ));
         self.process_output(i);
@@ -253,13 +253,13 @@ impl Scenario {
 
     fn isolate(&mut self, i: usize) {
         let others = (0..self.cluster.names.len()).filter(|other| *other != i);
-        self.cut(i, others.collect());
+        self.cut_links(i, others.collect());
     }
 
     /// Cuts the links between server `i` and each of `others`, in both directions.
-    fn cut(&mut self, i: usize, others: Vec<usize>) {
+    fn cut_links(&mut self, i: usize, others: Vec<usize>) {
         for other in others {
-            self.cut.extend([(i, other), (other, i)]);
+            self.blocked_links.extend([(i, other), (other, i)]);
         }
     }
 
@@ -269,38 +269,38 @@ impl Scenario {
         let mut args: Vec<(String, Vec<String>)> = case.args.drain().collect();
         args.sort();
         match case.directive.as_str() {
-            "settle" => self.settle(),
+            "settle" => self.deliver_until_idle(),
             "deliver" => self.deliver_or_drop(&args, true),
             "lose" => self.deliver_or_drop(&args, false),
             "deliver-slowly" => {
                 let to = args
                     .first()
                     .map(|(_, names)| self.cluster.index_of(&names[0]));
-                self.deliver_slowly(to.expect("the receiver is given"));
+                self.deliver_with_slow_write(to.expect("the receiver is given"));
             }
-            "heal" => self.cut.clear(),
-            "show" => (0..self.cluster.names.len()).for_each(|i| self.show(i)),
+            "heal" => self.blocked_links.clear(),
+            "show" => (0..self.cluster.names.len()).for_each(|i| self.record_state(i)),
             directive => {
                 for (name, values) in args {
                     let i = self.cluster.index_of(&name);
-                    self.run_on(i, directive, values);
+                    self.run_on_server(i, directive, values);
                 }
             }
         }
         if self.transcript.is_empty() {
-            self.note("ok");
+            self.record_line("ok");
         }
         self.transcript.clone()
     }
 
     /// Runs a directive on one server.
-    fn run_on(&mut self, i: usize, directive: &str, values: Vec<String>) {
+    fn run_on_server(&mut self, i: usize, directive: &str, values: Vec<String>) {
         let numbers = || values.iter().map(|value| value.parse().expect("a number"));
         match directive {
             "log" => {
                 let mut terms: Vec<u64> = numbers().collect();
-                let current = terms.pop().expect("the current term comes last");
-                self.write_log(i, current, &terms);
+                let current_term = terms.pop().expect("the current term comes last");
+                self.restart_with_log(i, current_term, &terms);
             }
             "timeout" => {
                 self.cluster.advance_to_deadline(i);
@@ -333,7 +333,7 @@ impl Scenario {
             "cut" => {
                 let others = values.iter().map(|name| self.cluster.index_of(name));
                 let others: Vec<usize> = others.collect();
-                self.cut(i, others);
+                self.cut_links(i, others);
             }
             other => panic!("there is no directive {other}"),
         }
@@ -346,13 +346,16 @@ fn transcripts_match_behavior() {
         let mut scenario = None;
         file.run(|case| -> String {
             if case.directive == "cluster" {
-                let mut number = |name: &str, default: usize| {
+                let mut take_number = |name: &str, default: usize| {
                     let value = case.args.remove(name);
                     value.map_or(default, |value| value[0].parse().expect("a number"))
                 };
-                let (size, bytes) = (number("servers", 3), number("message_bytes", 65_536));
-                let first_voters = number("voters", size);
-                scenario = Some(Scenario::new(size, first_voters, bytes));
+                let (size, max_message_bytes) = (
+                    take_number("servers", 3),
+                    take_number("message_bytes", 65_536),
+                );
+                let initial_voter_count = take_number("voters", size);
+                scenario = Some(Scenario::new(size, initial_voter_count, max_message_bytes));
                 return "ok\n".to_owned();
             }
             let scenario = scenario.as_mut().expect("a scenario begins with a cluster");
@@ -362,7 +365,7 @@ fn transcripts_match_behavior() {
 }
 
 #[test]
-fn message_survives_serialization() {
+fn packet_round_trips_through_json() {
     let outcome = Appended::Conflict {
         prev_log_index: 5,
         term: Some(4),
@@ -372,8 +375,8 @@ fn message_survives_serialization() {
         term: 6,
         rpc: Rpc::<Op>::AppendEntriesReply { outcome, round: 0 },
     };
-    let json = serde_json::to_string(&packet).expect("messages can be serialised");
+    let json = serde_json::to_string(&packet).expect("messages can be serialized");
     let decoded: raft::Packet<Op> =
-        serde_json::from_str(&json).expect("messages can be deserialised");
+        serde_json::from_str(&json).expect("messages can be deserialized");
     assert_eq!(decoded, packet);
 }

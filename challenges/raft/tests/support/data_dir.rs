@@ -41,13 +41,13 @@ impl DataDir {
     /// Copies the package's `tests/data-0.1.0`, which was written by a release that had no `raft.synced` file.
     pub fn from_earlier_release(make_node: NodeFactory) -> Self {
         let dir = Self::empty(make_node);
-        let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.1.0/n0");
-        dir.set_files(&files_in(&stored));
+        let fixture_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.1.0/n0");
+        dir.set_files(&read_files(&fixture_dir));
         dir
     }
 
     pub fn files(&self) -> Files {
-        files_in(&self.temp.path().join("n0"))
+        read_files(&self.temp.path().join("n0"))
     }
 
     pub fn set_files(&self, files: &Files) {
@@ -85,9 +85,9 @@ impl DataDir {
     /// `reads` as it does without corruption, or refuses to start. A refusal must name the directory and leave all
     /// files unchanged. Returns the replies from the uncorrupted directory.
     pub fn assert_damage_loses_nothing(&self, reads: &[Value]) -> Vec<Value> {
-        let intact = self.files();
+        let intact_files = self.files();
         let expected = self.run_requests(reads).expect("the directory is intact");
-        for (damage, files) in damaged_copies(&intact) {
+        for (damage, files) in damaged_copies(&intact_files) {
             self.set_files(&files);
             match self.run_requests(reads) {
                 Ok(replies) => assert_eq!(replies, expected, "{damage}"),
@@ -98,12 +98,12 @@ impl DataDir {
                 }
             }
         }
-        self.set_files(&intact);
+        self.set_files(&intact_files);
         expected
     }
 }
 
-fn files_in(dir: &Path) -> Files {
+fn read_files(dir: &Path) -> Files {
     let entries = fs::read_dir(dir).expect("the directory exists");
     entries
         .map(|entry| {
@@ -116,24 +116,24 @@ fn files_in(dir: &Path) -> Files {
 
 /// Returns corrupted copies of a directory's contents, each with a description. In each copy, one file is missing, is
 /// truncated, or has a flipped bit. The copies cover every truncation length and every byte.
-fn damaged_copies(intact: &Files) -> Vec<(String, Files)> {
+fn damaged_copies(intact_files: &Files) -> Vec<(String, Files)> {
     let mut copies = Vec::new();
-    for (name, bytes) in intact {
-        let mut add = |damage: String, contents: Option<Vec<u8>>| {
-            let mut files = intact.clone();
+    for (name, bytes) in intact_files {
+        let mut add_copy = |description: String, contents: Option<Vec<u8>>| {
+            let mut files = intact_files.clone();
             files.remove(name);
             files.extend(contents.map(|contents| (name.clone(), contents)));
-            copies.push((format!("{name} {damage}"), files));
+            copies.push((format!("{name} {description}"), files));
         };
-        add("is missing".to_owned(), None);
+        add_copy("is missing".to_owned(), None);
         for offset in 0..bytes.len() {
-            add(
+            add_copy(
                 format!("is cut at {offset}"),
                 Some(bytes[..offset].to_vec()),
             );
             let mut flipped = bytes.clone();
             flipped[offset] ^= 1 << (offset % 8);
-            add(format!("is flipped at {offset}"), Some(flipped));
+            add_copy(format!("is flipped at {offset}"), Some(flipped));
         }
     }
     copies

@@ -72,9 +72,11 @@ fn cluster<N: IntoNode + 'static>(seed: Seed, make_node: NodeFactory<N>) -> Simu
 fn assert_recovered(run: &Run) {
     run.assert_valid();
     let pairs = run.history().pairs();
-    let late =
+    let late_operations =
         pairs.filter(|(invocation, _)| invocation.is_client() && invocation.time >= RECOVERED_AT);
-    let completions: Vec<&Operation> = late.filter_map(|(_, completion)| completion).collect();
+    let completions: Vec<&Operation> = late_operations
+        .filter_map(|(_, completion)| completion)
+        .collect();
     assert!(
         completions.len() > 20,
         "too few requests after the recovery"

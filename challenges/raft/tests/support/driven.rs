@@ -85,8 +85,8 @@ impl Driven {
     }
 
     /// Advances the node's clock.
-    pub fn run_for(&self, time: Duration) {
-        let sleep = async { tokio::time::sleep(time).await };
+    pub fn run_for(&self, duration: Duration) {
+        let sleep = async { tokio::time::sleep(duration).await };
         self.tasks.block_on(&self.runtime, sleep);
     }
 
@@ -104,7 +104,7 @@ impl Driven {
     /// Returns the state of a [watched](glomers::watch_states) node as JSON, if the state has changed since the last
     /// call.
     #[allow(dead_code, reason = "only tests of invariants watch nodes")]
-    pub fn new_state(&self) -> Option<String> {
+    pub fn take_new_state(&self) -> Option<String> {
         self.state.take()
     }
 }

@@ -13,7 +13,7 @@ pub struct Keys;
 
 impl Step for Keys {
     async fn execute(&self, txn: Transaction, cx: &Context) -> Result<Transaction> {
-        let mut completed = Vec::new();
+        let mut completed_ops = Vec::new();
         for MicroOp(function, key, element) in txn {
             let value = match function {
                 Function::R => cx.lin_kv().read(&key).await?,
@@ -27,12 +27,12 @@ impl Step for Keys {
                     Some(element)
                 }
             };
-            completed.push(MicroOp(
+            completed_ops.push(MicroOp(
                 function,
                 key,
                 value.unwrap_or_else(ExactJson::null),
             ));
         }
-        Ok(completed)
+        Ok(completed_ops)
     }
 }

@@ -14,13 +14,13 @@ pub struct Whole;
 
 impl Step for Whole {
     async fn execute(&self, txn: Transaction, cx: &Context) -> Result<Transaction> {
-        let mut completed = Vec::new();
-        let execute = |lists: Option<Lists>| {
+        let mut completed_ops = Vec::new();
+        let apply_txn = |lists: Option<Lists>| {
             let mut lists = lists.unwrap_or_default();
-            completed = lists.apply(&txn);
+            completed_ops = lists.apply(&txn);
             lists
         };
-        cx.lin_kv().update("lists", execute).await?;
-        Ok(completed)
+        cx.lin_kv().update("lists", apply_txn).await?;
+        Ok(completed_ops)
     }
 }

@@ -21,11 +21,11 @@ fn raft_stays_serializable_despite_kills() {
 }
 
 #[test]
-fn simple_stays_serializable_despite_kills() {
+fn simple_strategy_stays_serializable_despite_kills() {
     assert_step_survives(Strategy::Simple);
 }
 
 #[test]
-fn whole_stays_serializable_despite_kills() {
+fn whole_database_strategy_stays_serializable_despite_kills() {
     assert_step_survives(Strategy::Whole);
 }

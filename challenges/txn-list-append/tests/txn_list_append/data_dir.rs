@@ -14,7 +14,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 
 /// The log in the fixture directory contains a transaction that appends element 10 to list 1.
 #[test]
-fn damage_loses_no_append_of_this_or_an_earlier_release() {
+fn corruption_never_loses_appends_in_a_legacy_directory() {
     let dir = DataDir::from_earlier_release(node);
     let append = json!({"type": "txn", "txn": [["append", 1, 20]]});
     dir.run_requests(&[append]).expect("the node starts");
@@ -24,6 +24,6 @@ fn damage_loses_no_append_of_this_or_an_earlier_release() {
 }
 
 #[test]
-fn second_process_on_one_directory_exits() {
+fn second_process_exits_if_the_directory_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_txn-list-append"));
 }

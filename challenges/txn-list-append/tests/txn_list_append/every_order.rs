@@ -11,15 +11,15 @@ use crate::root_pointer_node;
 #[test]
 fn transactions_are_strictly_serializable_in_every_schedule() {
     let scope = Scope::new().or_in_sim(|scope| scope.crashes(1).timeouts(1));
-    let explored = explore(&scope, |order| {
+    let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::TxnListAppend)
             .client(0, ["txn [[:append 0 1] [:r 1 nil]]", "txn [[:append 1 3]]"])
             .client(1, ["txn [[:append 1 2] [:r 0 nil]]"]);
-        order
+        schedule
             .simulation()
             .nodes(3, root_pointer_node)
             .run(load)
             .assert_safe();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

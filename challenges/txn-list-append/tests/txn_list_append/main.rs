@@ -34,7 +34,7 @@ use txn_list_append::{OnLog, OnRoot, REQUEST_TIMEOUT};
 const FAULT_FREE_TAIL: Duration = secs(6);
 
 /// The maximum recovery time after the last fault.
-const RECOVERY: Duration = secs(2);
+const MAX_RECOVERY_TIME: Duration = secs(2);
 
 /// Duration of a run.
 const TIME_LIMIT: Duration = secs(20);
@@ -69,11 +69,12 @@ fn print_metrics(scenario: &str, run: &Run) {
     );
 }
 
-/// Returns the outcomes of the transactions that began at `from` or later.
-fn outcomes(run: &Run, from: Duration) -> impl Iterator<Item = &Operation> {
+/// Returns the outcomes of the transactions that began at `start_time` or later.
+fn outcomes(run: &Run, start_time: Duration) -> impl Iterator<Item = &Operation> {
     let pairs = run.history().pairs();
-    let late = pairs.filter(move |(it, _)| it.is_client() && it.time >= from);
-    late.filter_map(|(_, completion)| completion)
+    let selected_pairs = pairs
+        .filter(move |(invocation, _)| invocation.is_client() && invocation.time >= start_time);
+    selected_pairs.filter_map(|(_, completion)| completion)
 }
 
 /// Runs five nodes under faults and asserts that the run is valid and the cluster recovers.
@@ -85,10 +86,16 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     let run = simulation.run(load().concurrency(10).fault_free_tail(FAULT_FREE_TAIL));
     run.assert_valid();
     assert_eq!(run.protocol_violations(), 0);
-    let late: Vec<_> = outcomes(&run, TIME_LIMIT - FAULT_FREE_TAIL + RECOVERY).collect();
-    assert!(late.len() > 200, "too few transactions after recovery");
-    let lost = late.iter().find(|outcome| outcome.kind != Kind::Ok);
-    assert_eq!(lost, None, "the cluster has not recovered");
+    let late_outcomes: Vec<_> =
+        outcomes(&run, TIME_LIMIT - FAULT_FREE_TAIL + MAX_RECOVERY_TIME).collect();
+    assert!(
+        late_outcomes.len() > 200,
+        "too few transactions after recovery"
+    );
+    let failure = late_outcomes
+        .iter()
+        .find(|outcome| outcome.kind != Kind::Ok);
+    assert_eq!(failure, None, "the cluster has not recovered");
     run
 }
 
@@ -134,7 +141,7 @@ fn root_pointer_transaction_on_two_nodes_takes_at_most_ten_messages() {
 
 /// Transactions that arrive during a swap of the root pointer are committed together by the next swap.
 #[test]
-fn concurrent_transactions_share_one_swap_of_the_root_pointer() {
+fn concurrent_transactions_share_one_root_pointer_swap() {
     for_seeds(3, |seed| {
         let run = Simulation::new(seed)
             .nodes(2, root_pointer_node)
@@ -149,7 +156,7 @@ fn concurrent_transactions_share_one_swap_of_the_root_pointer() {
 
 /// These nodes communicate only with lin-kv, which a partition between nodes does not cut off.
 #[test]
-fn partition_between_nodes_does_not_affect_the_root_pointer_strategy() {
+fn root_pointer_strategy_is_unaffected_by_partitions() {
     for_seeds(3, |seed| {
         let run = Simulation::new(seed)
             .nodes(5, root_pointer_node)
@@ -180,7 +187,7 @@ fn raft_majority_stays_available_under_partitions() {
 }
 
 #[test]
-fn acknowledged_raft_transactions_survive_kills_of_a_minority() {
+fn acknowledged_raft_transactions_survive_minority_kills() {
     for_each_seed(|seed| {
         let run = run_with_faults(seed, vec![Kill::of(Target::Minority).every(secs(2))]);
         print_metrics("log, kills", &run);
@@ -189,7 +196,7 @@ fn acknowledged_raft_transactions_survive_kills_of_a_minority() {
 }
 
 #[test]
-fn all_faults_at_once_preserve_strict_serializability() {
+fn combined_faults_preserve_strict_serializability() {
     for_each_seed(|seed| {
         let faults = vec![
             Kill::of(Target::Minority).every(secs(2)),
@@ -224,8 +231,8 @@ fn same_seed_gives_same_messages() {
             .record_all_messages()
             .run(load().time_limit(secs(5)))
     };
-    let (one, other) = (run(7), run(7));
-    assert!(one.kills() > 0, "no node was killed");
-    assert!(one.journal().events() == other.journal().events());
-    assert!(one.journal().events() != run(8).journal().events());
+    let (first_run, second_run) = (run(7), run(7));
+    assert!(first_run.kills() > 0, "no node was killed");
+    assert!(first_run.journal().events() == second_run.journal().events());
+    assert!(first_run.journal().events() != run(8).journal().events());
 }

@@ -23,7 +23,7 @@ fn run(strategy: Strategy, seed: Seed) -> Run {
 }
 
 #[test]
-fn keys_step_exposes_partial_transactions() {
+fn key_per_list_strategy_exposes_partial_transactions() {
     for_seeds(1, |seed| {
         let run = run(Strategy::Keys, seed);
         assert_eq!(run.verdict(), Verdict::Invalid);
@@ -36,25 +36,32 @@ fn keys_step_exposes_partial_transactions() {
 }
 
 #[test]
-fn whole_database_under_one_key_is_correct_but_costs_more_messages_than_a_root_pointer() {
+fn whole_database_strategy_sends_more_messages_than_root_pointer_strategy() {
     for_seeds(1, |seed| {
-        let [whole, root] = [Strategy::Whole, Strategy::Simple].map(|step| {
-            let run = run(step, seed);
-            run.assert_valid();
-            run.messages_per_op()
-        });
-        assert!(whole > root, "{whole} and {root}");
+        let [whole_database_cost, root_pointer_cost] =
+            [Strategy::Whole, Strategy::Simple].map(|step| {
+                let run = run(step, seed);
+                run.assert_valid();
+                run.messages_per_op()
+            });
+        assert!(
+            whole_database_cost > root_pointer_cost,
+            "{whole_database_cost} and {root_pointer_cost}"
+        );
     });
 }
 
 #[test]
 fn raft_has_lower_latency_than_cas_on_a_root_pointer() {
     for_seeds(1, |seed| {
-        let [root, log] = [Strategy::Simple, Strategy::Raft].map(|step| {
+        let [root_pointer_latency, raft_latency] = [Strategy::Simple, Strategy::Raft].map(|step| {
             let run = run(step, seed);
             run.assert_valid();
             run.latency_of("txn", 0.5)
         });
-        assert!(log < root / 2, "{log:?} and {root:?}");
+        assert!(
+            raft_latency < root_pointer_latency / 2,
+            "{raft_latency:?} and {root_pointer_latency:?}"
+        );
     });
 }

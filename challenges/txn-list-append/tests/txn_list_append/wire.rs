@@ -8,7 +8,7 @@ use tokio::task::LocalSet;
 use txn_list_append::OnLog;
 
 /// Sends transactions to a single node, one after the other, and returns its replies.
-fn exchange(txns: &[&str]) -> Vec<String> {
+fn send_transactions(txns: &[&str]) -> Vec<String> {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build();
     let scenario = async {
@@ -38,8 +38,8 @@ fn exchange(txns: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn keys_and_elements_of_any_size_are_kept_exactly() {
-    let replies = exchange(&[
+fn large_keys_and_elements_are_preserved_exactly() {
+    let replies = send_transactions(&[
         r#"[["append",18446744073709551616,36893488147419103233],["append",9,-1]]"#,
         r#"[["r",18446744073709551616,null],["append",9,9007199254740993],["r",9,null]]"#,
         r#"[["r",18446744073709551617,null],["r","9",null]]"#,

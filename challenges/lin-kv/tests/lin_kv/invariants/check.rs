@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// The state that a node reports. The one-file Raft and the `raft` crate use the same field names.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-pub struct State {
+pub struct NodeState {
     role: String,
     term: u64,
     /// The tail of the log. Every write has a unique value, so entries that compare equal are the same entry.
@@ -17,14 +17,14 @@ pub struct State {
     committed: usize,
 }
 
-impl State {
+impl NodeState {
     pub fn is_leader(&self) -> bool {
         self.role == "leader"
     }
 }
 
 /// An entry that some node has considered committed.
-struct Committed {
+struct CommittedEntry {
     entry: Value,
     /// The current term of the node that first reported the commit.
     term: u64,
@@ -32,9 +32,9 @@ struct Committed {
 
 /// The current states of all nodes, and the leaders and commits observed so far.
 pub struct Invariants {
-    states: Vec<State>,
+    states: Vec<NodeState>,
     leaders: BTreeMap<u64, usize>,
-    committed: Vec<Committed>,
+    committed: Vec<CommittedEntry>,
     /// Whether any node has removed entries from its log.
     pub has_truncations: bool,
 }
@@ -42,14 +42,14 @@ pub struct Invariants {
 impl Invariants {
     pub fn new(node_count: usize) -> Self {
         Self {
-            states: vec![State::default(); node_count],
+            states: vec![NodeState::default(); node_count],
             leaders: BTreeMap::new(),
             committed: Vec::new(),
             has_truncations: false,
         }
     }
 
-    pub fn states(&self) -> &[State] {
+    pub fn states(&self) -> &[NodeState] {
         &self.states
     }
 
@@ -66,8 +66,11 @@ impl Invariants {
     /// # Panics
     ///
     /// Panics if the cluster now violates a safety property.
-    pub fn observe(&mut self, node: usize, state: State) {
-        assert_eq!(state.before, 0, "the log is too long to be shown whole");
+    pub fn observe(&mut self, node: usize, state: NodeState) {
+        assert_eq!(
+            state.before, 0,
+            "the log is too long to be reported in full"
+        );
         self.has_truncations |= !state.log.starts_with(&self.states[node].log);
         if state.is_leader() {
             self.leaders.entry(state.term).or_insert(node);
@@ -76,13 +79,13 @@ impl Invariants {
             .iter()
             .skip(self.committed.len())
         {
-            self.committed.push(Committed {
+            self.committed.push(CommittedEntry {
                 entry: entry.clone(),
                 term: state.term,
             });
         }
         self.states[node] = state;
-        if let Some(violation) = self.violation(node) {
+        if let Some(violation) = self.find_violation(node) {
             let states = self.states.iter().enumerate();
             let states: Vec<_> = states
                 .map(|(n, state)| format!("n{n}: {state:?}"))
@@ -91,17 +94,17 @@ impl Invariants {
         }
     }
 
-    fn violation(&self, node: usize) -> Option<String> {
+    fn find_violation(&self, node: usize) -> Option<String> {
         let state = &self.states[node];
         if state.is_leader() && self.leaders[&state.term] != node {
             return Some(format!("term {} has two leaders", state.term));
         }
-        for (index, Committed { entry, term }) in self.committed.iter().enumerate() {
-            let has_entry = |state: &State| state.log.get(index) == Some(entry);
-            let holders = self.states.iter().filter(|state| has_entry(state)).count();
-            if holders <= self.states.len() / 2 {
+        for (index, CommittedEntry { entry, term }) in self.committed.iter().enumerate() {
+            let has_entry = |state: &NodeState| state.log.get(index) == Some(entry);
+            let replica_count = self.states.iter().filter(|state| has_entry(state)).count();
+            if replica_count <= self.states.len() / 2 {
                 return Some(format!(
-                    "{entry} is committed, but only {holders} nodes have it"
+                    "{entry} is committed, but only {replica_count} nodes have it"
                 ));
             }
             if index < state.committed && !has_entry(state) {

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::check::Invariants;
-use super::{Replication, Turn};
+use super::{Replication, TermPlan};
 use crate::support::driven::Driven;
 
 /// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide
@@ -30,12 +30,12 @@ pub struct Cluster {
     nodes: Vec<Driven>,
     pub invariants: Invariants,
     /// The node that leads, or tries to lead, the current term: n0 or n1.
-    rival: usize,
+    candidate: usize,
     /// Undelivered messages from the current term, oldest first.
     in_flight: Vec<Message>,
     /// Undelivered messages from the previous term.
     delayed: Vec<Message>,
-    writes: usize,
+    write_count: usize,
 }
 
 impl Cluster {
@@ -56,16 +56,16 @@ impl Cluster {
             strategy,
             nodes,
             invariants: Invariants::new(NODES.len()),
-            rival: 0,
+            candidate: 0,
             in_flight: Vec::new(),
             delayed: Vec::new(),
-            writes: 0,
+            write_count: 0,
         }
     }
 
     /// Makes the next candidate start an election, and delivers messages to all nodes. Returns whether the candidate
     /// wins.
-    pub fn elect(&mut self) -> bool {
+    pub fn run_election(&mut self) -> bool {
         if self.strategy == Strategy::Raft {
             // Advance all clocks, because the `raft` crate denies pre-votes for one election timeout after a
             // message from a leader.
@@ -75,10 +75,10 @@ impl Cluster {
             }
         }
         self.in_flight.clear();
-        self.time_out(self.rival);
+        self.run_until_timeout(self.candidate);
         while !self.in_flight.is_empty() {
             self.deliver_at(0);
-            if self.invariants.states()[self.rival].is_leader() {
+            if self.invariants.states()[self.candidate].is_leader() {
                 return true;
             }
         }
@@ -87,39 +87,40 @@ impl Cluster {
 
     /// Runs the newly elected leader's term according to `plan`, and then delivers the remaining messages from the
     /// previous term.
-    pub fn play(&mut self, turn: Turn) {
-        let (leader, other) = (self.rival, 1 - self.rival);
-        for _ in 0..turn.writes {
-            self.writes += 1;
-            let number = self.writes;
-            let write = json!({"type": "write", "msg_id": number, "key": 0, "value": number});
+    pub fn run_term(&mut self, plan: TermPlan) {
+        let (leader, other_leader) = (self.candidate, 1 - self.candidate);
+        for _ in 0..plan.write_count {
+            self.write_count += 1;
+            let write_id = self.write_count;
+            let write = json!({"type": "write", "msg_id": write_id, "key": 0, "value": write_id});
             self.nodes[leader].send("c1", write);
             self.observe(leader);
         }
-        let followers: &[usize] = match turn.replication {
-            Replication::Nobody => &[],
-            Replication::Rival => &[other],
+        let followers: &[usize] = match plan.replication {
+            Replication::None => &[],
+            Replication::OtherLeader => &[other_leader],
             Replication::Quorum | Replication::QuorumWithLateAcks => &QUORUMS[leader],
         };
         for &follower in followers {
-            while let Some(next) = self.next_between(leader, follower) {
-                self.deliver_at(next);
-                if turn.replication == Replication::QuorumWithLateAcks
+            while let Some(position) = self.oldest_message_between(leader, follower) {
+                self.deliver_at(position);
+                if plan.replication == Replication::QuorumWithLateAcks
                     && self.invariants.have_same_log(leader, follower)
                 {
                     break;
                 }
             }
         }
-        let late = std::mem::replace(&mut self.delayed, std::mem::take(&mut self.in_flight));
-        for message in late {
+        let delayed_messages =
+            std::mem::replace(&mut self.delayed, std::mem::take(&mut self.in_flight));
+        for message in delayed_messages {
             self.deliver(message);
         }
-        self.rival = other;
+        self.candidate = other_leader;
     }
 
     /// Returns the position of the oldest message between two nodes, in either direction.
-    fn next_between(&self, a: usize, b: usize) -> Option<usize> {
+    fn oldest_message_between(&self, a: usize, b: usize) -> Option<usize> {
         self.in_flight
             .iter()
             .position(|message| [(a, b), (b, a)].contains(&(message.src, message.dest)))
@@ -136,7 +137,7 @@ impl Cluster {
     }
 
     /// Advances the clock of a node until the node sends something.
-    fn time_out(&mut self, node: usize) {
+    fn run_until_timeout(&mut self, node: usize) {
         for _ in 0..20 {
             self.nodes[node].run_for(ms(100));
             self.observe(node);
@@ -160,7 +161,7 @@ impl Cluster {
                 self.in_flight.push(Message { src, dest, line });
             }
         }
-        if let Some(state) = self.nodes[src].new_state() {
+        if let Some(state) = self.nodes[src].take_new_state() {
             let state = serde_json::from_str(&state).expect("the state of a Raft node");
             self.invariants.observe(src, state);
         }

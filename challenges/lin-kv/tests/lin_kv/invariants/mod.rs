@@ -13,23 +13,23 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use lin_kv::Strategy;
 
-use self::check::State;
+use self::check::NodeState;
 use self::cluster::Cluster;
 
 /// A leader's behavior during its term.
 #[derive(Clone, Copy, Debug)]
-struct Turn {
+struct TermPlan {
     /// The number of writes that the leader accepts. The range from zero to two covers three cases: no new entries,
     /// fewer entries than the other leader, and more entries than the other leader.
-    writes: usize,
+    write_count: usize,
     replication: Replication,
 }
 
 /// The followers to which a leader replicates its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Replication {
-    Nobody,
-    Rival,
+    None,
+    OtherLeader,
     Quorum,
     /// The followers store the log, but their acknowledgements are delayed.
     QuorumWithLateAcks,
@@ -38,53 +38,53 @@ enum Replication {
 struct Search {
     strategy: Strategy,
     /// Maximum number of terms in a run.
-    depth: usize,
+    max_depth: usize,
     /// The states that have been explored. Each consists of the nodes' states and whether acknowledgements are delayed.
-    seen: Vec<(Vec<State>, bool)>,
+    visited_states: Vec<(Vec<NodeState>, bool)>,
     runs: usize,
     runs_with_commits: usize,
     runs_with_truncations: usize,
 }
 
 impl Search {
-    /// Runs the terms in `turns`, and then explores every continuation in which each candidate wins its election.
-    fn explore(&mut self, turns: &[Turn]) {
+    /// Runs the terms in `plans`, and then explores every continuation in which each candidate wins its election.
+    fn explore(&mut self, plans: &[TermPlan]) {
         let mut cluster = Cluster::new(self.strategy);
-        let play = || {
-            for turn in turns {
-                assert!(cluster.elect(), "a run is deterministic");
-                cluster.play(*turn);
+        let run_terms = || {
+            for plan in plans {
+                assert!(cluster.run_election(), "a run is deterministic");
+                cluster.run_term(*plan);
             }
-            turns.len() < self.depth && cluster.elect()
+            plans.len() < self.max_depth && cluster.run_election()
         };
-        let continues = catch_unwind(AssertUnwindSafe(play)).unwrap_or_else(|panic| {
-            eprintln!("n0 and n1 took these turns: {turns:?}");
+        let can_continue = catch_unwind(AssertUnwindSafe(run_terms)).unwrap_or_else(|panic| {
+            eprintln!("n0 and n1 took these turns: {plans:?}");
             resume_unwind(panic)
         });
         let invariants = cluster.invariants;
         self.runs += 1;
         self.runs_with_commits += usize::from(invariants.has_commits());
         self.runs_with_truncations += usize::from(invariants.has_truncations);
-        let has_late_acks = turns
+        let has_late_acks = plans
             .last()
-            .is_some_and(|turn| turn.replication == Replication::QuorumWithLateAcks);
+            .is_some_and(|plan| plan.replication == Replication::QuorumWithLateAcks);
         let search_state = (invariants.states().to_vec(), has_late_acks);
-        if !continues || self.seen.contains(&search_state) {
+        if !can_continue || self.visited_states.contains(&search_state) {
             return;
         }
-        self.seen.push(search_state);
-        for writes in 0..=2 {
+        self.visited_states.push(search_state);
+        for write_count in 0..=2 {
             for replication in [
-                Replication::Nobody,
-                Replication::Rival,
+                Replication::None,
+                Replication::OtherLeader,
                 Replication::Quorum,
                 Replication::QuorumWithLateAcks,
             ] {
                 self.explore(
                     &[
-                        turns,
-                        &[Turn {
-                            writes,
+                        plans,
+                        &[TermPlan {
+                            write_count,
                             replication,
                         }],
                     ]
@@ -95,11 +95,11 @@ impl Search {
     }
 }
 
-fn assert_invariants_hold(strategy: Strategy, depth: usize) {
+fn assert_invariants_hold(strategy: Strategy, max_depth: usize) {
     let mut search = Search {
         strategy,
-        depth,
-        seen: Vec::new(),
+        max_depth,
+        visited_states: Vec::new(),
         runs: 0,
         runs_with_commits: 0,
         runs_with_truncations: 0,
@@ -111,14 +111,14 @@ fn assert_invariants_hold(strategy: Strategy, depth: usize) {
 }
 
 #[test]
-fn one_file_raft_keeps_the_invariants_in_every_sequence_of_turns() {
+fn one_file_raft_upholds_invariants_under_alternating_leaders() {
     assert_invariants_hold(Strategy::Simple, 4);
 }
 
 #[test]
-fn raft_package_keeps_the_invariants_in_every_sequence_of_turns() {
+fn raft_crate_upholds_invariants_under_alternating_leaders() {
     // A search of depth 4 takes three times as long with the `raft` crate as with the one-file Raft, so only `make sim`
     // searches that deep.
-    let in_sim = std::env::var_os("EDDY_SIM_REPORT").is_some();
-    assert_invariants_hold(Strategy::Raft, if in_sim { 4 } else { 3 });
+    let is_deep_search = std::env::var_os("EDDY_SIM_REPORT").is_some();
+    assert_invariants_hold(Strategy::Raft, if is_deep_search { 4 } else { 3 });
 }

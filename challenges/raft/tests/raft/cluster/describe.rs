@@ -36,9 +36,10 @@ pub fn describe(packet: &Packet<Op>) -> String {
                     format!("{}:{}{voters}", entry.index, entry.term)
                 })
                 .collect();
-            let entries = match entries.is_empty() {
-                true => "nothing".to_owned(),
-                false => entries.join(" "),
+            let entries = if entries.is_empty() {
+                "nothing".to_owned()
+            } else {
+                entries.join(" ")
             };
             format!(
                 "AppendEntries, {entries} after {prev_log_index}:{prev_log_term}, committed {leader_commit}"
@@ -53,10 +54,10 @@ pub fn describe(packet: &Packet<Op>) -> String {
             data,
             done,
         } => {
-            let last = if *done { ", the last" } else { "" };
+            let done_suffix = if *done { ", the last" } else { "" };
             let end = offset + data.len();
             format!(
-                "InstallSnapshot {last_included_index}:{last_included_term}{}, bytes {offset}..{end}{last}",
+                "InstallSnapshot {last_included_index}:{last_included_term}{}, bytes {offset}..{end}{done_suffix}",
                 describe_voters(voters.as_ref())
             )
         }
@@ -82,8 +83,8 @@ fn describe_voters(voters: Option<&Voters>) -> String {
     })
 }
 
-fn yes_or_no(it: bool) -> &'static str {
-    if it { "yes" } else { "no" }
+fn yes_or_no(value: bool) -> &'static str {
+    if value { "yes" } else { "no" }
 }
 
 /// Describes a record in one line, as a verb phrase such as "enters term 2".

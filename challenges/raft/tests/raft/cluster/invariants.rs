@@ -7,18 +7,18 @@ use raft::{Index, Output, Raft, ReadId, Rpc, Term, Voters};
 use super::{Cluster, Op};
 
 /// An entry that has been observed as committed.
-struct Committed {
+struct CommittedEntry {
     /// The term of the entry.
     term: Term,
     /// The current term of the first server that reported the commit. The entry was committed in that term or earlier.
-    committed_in: Term,
+    commit_term: Term,
 }
 
 /// The fields that must agree between entries with the same index and term.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Content {
+struct EntryContent {
     /// The term of the preceding entry, if known.
-    term_before: Option<Term>,
+    prev_term: Option<Term>,
     command: Option<Op>,
     voters: Option<Voters>,
 }
@@ -30,9 +30,9 @@ pub struct Invariants {
     /// The candidate that each voter chose in each term, including votes cast before the voter lost a disk.
     votes: BTreeMap<(usize, Term), usize>,
     /// Every entry seen so far, by index and term.
-    entries: BTreeMap<(Index, Term), Content>,
-    committed: BTreeMap<Index, Committed>,
-    applied: BTreeMap<Index, Vec<String>>,
+    entries: BTreeMap<(Index, Term), EntryContent>,
+    committed: BTreeMap<Index, CommittedEntry>,
+    states_by_index: BTreeMap<Index, Vec<String>>,
     /// The committed configurations.
     pub configurations: BTreeMap<Index, Voters>,
     /// For each read, the highest index known to be committed on any server when the read started.
@@ -47,8 +47,8 @@ impl Invariants {
 
     /// Records a read that is about to start.
     pub fn record_read(&mut self, id: ReadId) {
-        let last = self.committed.keys().next_back().copied();
-        self.reads.insert(id, last.unwrap_or(0));
+        let last_committed = self.committed.keys().next_back().copied();
+        self.reads.insert(id, last_committed.unwrap_or(0));
     }
 
     /// Checks server `i` and its output after a step.
@@ -59,31 +59,34 @@ impl Invariants {
         // persisting its term and entries, the term may get another leader and other entries. This is safe, because the
         // server has not sent any message yet.
         if !(raft.is_member() && raft.voters().len() == 1) {
-            self.election_safety(raft, i);
-            self.log_matching(raft);
+            self.check_election_safety(raft, i);
+            self.check_log_matching(raft);
         }
         for entry in &output.committed {
-            let committed = self.committed.entry(entry.index).or_insert(Committed {
+            let committed = self.committed.entry(entry.index).or_insert(CommittedEntry {
                 term: entry.term,
-                committed_in: raft.current_term(),
+                commit_term: raft.current_term(),
             });
             assert_eq!(
                 committed.term, entry.term,
                 "two entries are committed at {}",
                 entry.index
             );
-            let voters = entry.voters.iter().map(|it| (entry.index, it.clone()));
+            let voters = entry
+                .voters
+                .iter()
+                .map(|voters| (entry.index, voters.clone()));
             self.configurations.extend(voters);
         }
-        self.one_vote_per_term(cluster);
-        self.configuration_safety(cluster);
-        self.leader_completeness(raft);
-        let state = self.applied.entry(server.applied);
+        self.check_one_vote_per_term(cluster);
+        self.check_configuration_safety(cluster);
+        self.check_leader_completeness(raft);
+        let state = self.states_by_index.entry(server.applied_index);
         let state = state.or_insert_with(|| server.state.clone());
         assert_eq!(
             *state, server.state,
             "state machine safety at {}",
-            server.applied
+            server.applied_index
         );
         for (id, index) in &output.reads {
             let required_index = self.reads[id];
@@ -94,14 +97,14 @@ impl Invariants {
         }
     }
 
-    fn election_safety(&mut self, raft: &Raft<Op>, i: usize) {
+    fn check_election_safety(&mut self, raft: &Raft<Op>, i: usize) {
         if raft.is_leader() {
             let leader = *self.leaders.entry(raft.current_term()).or_insert(i);
             assert_eq!(leader, i, "two leaders in term {}", raft.current_term());
         }
     }
 
-    fn one_vote_per_term(&mut self, cluster: &Cluster) {
+    fn check_one_vote_per_term(&mut self, cluster: &Cluster) {
         for message in &cluster.network {
             let candidate = match message.packet.rpc {
                 Rpc::RequestVote { .. } => message.from,
@@ -109,9 +112,9 @@ impl Invariants {
                 _ => continue,
             };
             let (voter, term) = (message.from, message.packet.term);
-            let first = *self.votes.entry((voter, term)).or_insert(candidate);
+            let first_choice = *self.votes.entry((voter, term)).or_insert(candidate);
             assert_eq!(
-                first, candidate,
+                first_choice, candidate,
                 "server {voter} votes twice in term {term}"
             );
         }
@@ -119,13 +122,13 @@ impl Invariants {
 
     /// Checks that entries with the same index and term have equal commands and equal predecessors; by induction, all
     /// earlier entries are equal too.
-    fn log_matching(&mut self, raft: &Raft<Op>) {
+    fn check_log_matching(&mut self, raft: &Raft<Op>) {
         let log = &raft.persistent().log;
         for entry in log.entries() {
             let key = (entry.index, entry.term);
             let first_seen = self.entries.entry(key);
-            let content = Content {
-                term_before: log.term_at(entry.index - 1),
+            let content = EntryContent {
+                prev_term: log.term_at(entry.index - 1),
                 command: entry.command.clone(),
                 voters: entry.voters.clone(),
             };
@@ -136,9 +139,9 @@ impl Invariants {
 
     /// Checks that each committed configuration differs from its predecessor by one server, so that any two majorities
     /// share a server.
-    fn configuration_safety(&self, cluster: &Cluster) {
-        let first = Voters::from(&cluster.names[..cluster.first_voters]);
-        let mut previous = &first;
+    fn check_configuration_safety(&self, cluster: &Cluster) {
+        let initial_voters = Voters::from(&cluster.names[..cluster.initial_voter_count]);
+        let mut previous = &initial_voters;
         for (index, voters) in &self.configurations {
             let count_missing = |configuration: &Voters, other: &Voters| {
                 configuration
@@ -146,20 +149,23 @@ impl Invariants {
                     .filter(|voter| !other.contains(voter))
                     .count()
             };
-            let changed = count_missing(previous, voters) + count_missing(voters, previous);
-            assert_eq!(changed, 1, "{previous:?} becomes {voters:?} at {index}");
+            let changed_count = count_missing(previous, voters) + count_missing(voters, previous);
+            assert_eq!(
+                changed_count, 1,
+                "{previous:?} becomes {voters:?} at {index}"
+            );
             previous = voters;
         }
     }
 
-    fn leader_completeness(&self, raft: &Raft<Op>) {
+    fn check_leader_completeness(&self, raft: &Raft<Op>) {
         if !raft.is_leader() {
             return;
         }
         let log = &raft.persistent().log;
         for (&index, committed) in self.committed.range(log.last_included_index() + 1..) {
             // A deposed leader that has not stepped down yet may lack entries committed in later terms.
-            if committed.committed_in <= raft.current_term() {
+            if committed.commit_term <= raft.current_term() {
                 assert_eq!(
                     log.term_at(index),
                     Some(committed.term),

@@ -30,7 +30,7 @@ impl Command for Op {
 
 /// A message in transit.
 #[derive(Clone, Debug)]
-pub struct InFlight {
+pub struct InFlightMessage {
     pub from: usize,
     pub to: usize,
     pub packet: Packet<Op>,
@@ -44,19 +44,19 @@ pub struct Server {
     /// The records on the server's disk.
     pub disk: Vec<Record<Op>>,
     /// An output whose records are being written.
-    pub writing: Option<Output<Op>>,
+    pub pending_output: Option<Output<Op>>,
     /// `None` if the cluster does not use the admission protocol.
     pub admission: Option<Admission<Raft<Op>>>,
     /// The admission state on the server's disk.
     admission_state: Option<AdmissionState>,
     /// The admission state that is being written, and the messages that wait for the write.
-    pending_write: (Option<AdmissionState>, Vec<Outbound<Packet<Op>>>),
+    pending_admission_write: (Option<AdmissionState>, Vec<Outbound<Packet<Op>>>),
     /// The time on the server's clock.
     pub now: Duration,
     /// The state machine, which is the list of applied command names.
     pub state: Vec<String>,
     /// The index of the last applied entry.
-    pub applied: Index,
+    pub applied_index: Index,
     start_count: u64,
 }
 
@@ -64,9 +64,9 @@ pub struct Server {
 pub struct Cluster {
     pub names: Vec<NodeId>,
     /// Number of servers in the initial configuration.
-    pub first_voters: usize,
+    pub initial_voter_count: usize,
     pub servers: Vec<Server>,
-    pub network: Vec<InFlight>,
+    pub network: Vec<InFlightMessage>,
     pub config: Config,
     pub seed: u64,
     has_admission: bool,
@@ -88,12 +88,12 @@ impl Server {
             .admission_state
             .as_ref()
             .map(|admission_state| &admission_state.status);
-        let log = self.stored().log;
+        let log = self.persistent_state().log;
         let (term, index) = (log.last_term(), log.last_index());
         matches!(status, Some(Status::Member { floor, .. }) if floor.log <= LogEnd { term, index })
     }
 
-    fn stored(&self) -> Persistent<Op> {
+    fn persistent_state(&self) -> Persistent<Op> {
         let mut persistent = Persistent::default();
         for record in &self.disk {
             persistent.replay(record.clone());
@@ -103,23 +103,23 @@ impl Server {
 }
 
 impl Cluster {
-    /// Starts `size` servers with empty disks. The first `first_voters` servers form the initial configuration.
-    pub fn new(size: usize, first_voters: usize, config: Config, seed: u64) -> Self {
+    /// Starts `size` servers with empty disks. The first `initial_voter_count` servers form the initial configuration.
+    pub fn new(size: usize, initial_voter_count: usize, config: Config, seed: u64) -> Self {
         let server = |_| Server {
             raft: None,
             disk: Vec::new(),
-            writing: None,
+            pending_output: None,
             admission: None,
             admission_state: None,
-            pending_write: (None, Vec::new()),
+            pending_admission_write: (None, Vec::new()),
             now: Duration::ZERO,
             state: Vec::new(),
-            applied: 0,
+            applied_index: 0,
             start_count: 0,
         };
         let mut cluster = Self {
             names: (1..=size).map(|i| NodeId::from(format!("n{i}"))).collect(),
-            first_voters,
+            initial_voter_count,
             servers: (0..size).map(server).collect(),
             network: Vec::new(),
             config,
@@ -151,27 +151,30 @@ impl Cluster {
     /// Starts a server from the contents of its disk.
     pub fn start(&mut self, i: usize) {
         let server = &mut self.servers[i];
-        let persistent = server.stored();
+        let persistent = server.persistent_state();
         server.start_count += 1;
         let seed = self.seed + 100 * i as u64 + server.start_count;
         let (id, config) = (self.names[i].clone(), self.config.clone());
-        let first_voters = &self.names[..self.first_voters];
-        let raft = Raft::new(id, first_voters, config, seed, persistent);
+        let initial_voters = &self.names[..self.initial_voter_count];
+        let raft = Raft::new(id, initial_voters, config, seed, persistent);
         let admission = || raft.admission(server.admission_state.clone(), seed);
         server.admission = self.has_admission.then(admission);
         server.raft = Some(raft);
         server.now = Duration::ZERO;
         server.state.clear();
-        server.applied = 0;
+        server.applied_index = 0;
     }
 
-    /// Crashes a server, which loses its pending output. If `is_written` is true, a write in progress reaches the disk.
-    pub fn crash(&mut self, i: usize, is_written: bool) {
+    /// Crashes a server, which loses its pending output. If `write_completes` is true, a write in progress reaches the
+    /// disk.
+    pub fn crash(&mut self, i: usize, write_completes: bool) {
         let server = &mut self.servers[i];
         server.raft = None;
-        if let (Some(output), true) = (server.writing.take(), is_written) {
+        if let Some(output) = server.pending_output.take()
+            && write_completes
+        {
             server.disk.extend(output.records);
-            server.admission_state = server.pending_write.0.take();
+            server.admission_state = server.pending_admission_write.0.take();
         }
     }
 
@@ -185,9 +188,9 @@ impl Cluster {
     }
 
     /// Advances the clock of one server.
-    pub fn advance_clock(&mut self, i: usize, time: Duration) {
+    pub fn advance_clock(&mut self, i: usize, duration: Duration) {
         let server = &mut self.servers[i];
-        server.now += time;
+        server.now += duration;
         if let Some(raft) = &mut server.raft {
             raft.tick(server.now);
         }
@@ -211,7 +214,7 @@ impl Cluster {
     /// Takes a server's output, unless a write is in progress, and begins to write its records.
     pub fn begin_write(&mut self, i: usize) {
         let server = &mut self.servers[i];
-        if let (Some(raft), None) = (&mut server.raft, &server.writing) {
+        if let (Some(raft), None) = (&mut server.raft, &server.pending_output) {
             if let Some(snapshot) = raft.snapshot_to_provide() {
                 let state = parse_snapshot(i, &snapshot.data);
                 raft.provide_snapshot(serialize_state(&state).into());
@@ -221,16 +224,16 @@ impl Cluster {
             }
             let output = raft.output();
             let messages = output.messages.clone();
-            server.pending_write = match &mut server.admission {
+            server.pending_admission_write = match &mut server.admission {
                 Some(admission) => (Some(admission.state().clone()), admission.output(messages)),
                 None => (None, without_notes(messages)),
             };
-            server.writing = Some(output);
+            server.pending_output = Some(output);
         }
     }
 
     /// Sends the messages that need not wait for a server's disk write. Returns the number of messages.
-    pub fn send_promptly(&mut self, i: usize) -> usize {
+    pub fn send_during_write(&mut self, i: usize) -> usize {
         let server = &mut self.servers[i];
         let Some(raft) = &mut server.raft else {
             return 0;
@@ -248,7 +251,7 @@ impl Cluster {
     fn send(&mut self, from: usize, messages: Vec<Outbound<Packet<Op>>>) {
         for Outbound { to, packet, note } in messages {
             let to = self.names.iter().position(|name| *name == to);
-            self.network.push(InFlight {
+            self.network.push(InFlightMessage {
                 from,
                 to: to.expect("servers write to servers"),
                 packet,
@@ -259,25 +262,26 @@ impl Cluster {
 
     /// Finishes the write in progress, and processes the rest of the output. Returns the output.
     pub fn finish_write(&mut self, i: usize) -> Output<Op> {
-        let Some(output) = self.servers[i].writing.take() else {
+        let Some(output) = self.servers[i].pending_output.take() else {
             return Output::default();
         };
         self.servers[i].disk.extend(output.records.iter().cloned());
-        let (admission_state, messages) = std::mem::take(&mut self.servers[i].pending_write);
+        let (admission_state, messages) =
+            std::mem::take(&mut self.servers[i].pending_admission_write);
         self.servers[i].admission_state = admission_state;
         self.send(i, messages);
         let server = &mut self.servers[i];
         if let Some(snapshot) = &output.snapshot {
             server.state = parse_snapshot(i, &snapshot.data);
-            server.applied = snapshot.last_included_index;
+            server.applied_index = snapshot.last_included_index;
         }
         for entry in &output.committed {
             assert_eq!(
                 entry.index,
-                server.applied + 1,
+                server.applied_index + 1,
                 "entries are applied in order"
             );
-            server.applied = entry.index;
+            server.applied_index = entry.index;
             server
                 .state
                 .extend(entry.command.iter().map(|op| op.0.clone()));
@@ -286,10 +290,10 @@ impl Cluster {
     }
 
     /// Delivers a message, if its receiver is running.
-    pub fn deliver(&mut self, message: InFlight) {
+    pub fn deliver(&mut self, message: InFlightMessage) {
         let from = self.names[message.from].clone();
         let server = &mut self.servers[message.to];
-        let InFlight { packet, note, .. } = message;
+        let InFlightMessage { packet, note, .. } = message;
         match (&mut server.raft, &mut server.admission) {
             (Some(raft), Some(admission)) => {
                 admission.receive(raft, server.now, &from, packet, note);
@@ -302,13 +306,14 @@ impl Cluster {
     /// Replaces a server's applied entries with a snapshot, between two writes.
     pub fn compact(&mut self, i: usize) {
         let server = &mut self.servers[i];
-        let data = match self.config.local_snapshots {
-            true => format!("of server {i}: {}", serialize_state(&server.state)),
-            false => serialize_state(&server.state),
+        let data = if self.config.local_snapshots {
+            format!("of server {i}: {}", serialize_state(&server.state))
+        } else {
+            serialize_state(&server.state)
         };
         if let Some(raft) = &mut server.raft {
-            assert!(server.writing.is_none(), "a write is in progress");
-            server.disk = raft.compact(server.applied, data.into());
+            assert!(server.pending_output.is_none(), "a write is in progress");
+            server.disk = raft.compact(server.applied_index, data.into());
         }
     }
 
@@ -320,12 +325,12 @@ impl Cluster {
 }
 
 fn without_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>>> {
-    let outbound = |(to, packet)| Outbound {
+    let to_outbound = |(to, packet)| Outbound {
         to,
         packet,
         note: None,
     };
-    messages.into_iter().map(outbound).collect()
+    messages.into_iter().map(to_outbound).collect()
 }
 
 /// Serializes the state of a server.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raft::{Config, Raft};
 
-use super::{Cluster, InFlight, Invariants, Op};
+use super::{Cluster, InFlightMessage, Invariants, Op};
 
 const TICK_MS: u64 = 10;
 
@@ -30,7 +30,7 @@ impl TimedCluster {
     }
 
     /// Runs for `ms` milliseconds, and drops each message for which `is_delivered` returns false.
-    pub fn run_with(&mut self, ms: u64, mut is_delivered: impl FnMut(&InFlight) -> bool) {
+    pub fn run_with(&mut self, ms: u64, mut is_delivered: impl FnMut(&InFlightMessage) -> bool) {
         for _ in 0..ms / TICK_MS {
             for message in std::mem::take(&mut self.cluster.network) {
                 if is_delivered(&message) {
@@ -49,17 +49,17 @@ impl TimedCluster {
     /// Returns the index of the running leader with the highest term.
     pub fn leader(&self) -> Option<usize> {
         let servers = self.cluster.servers.iter().enumerate();
-        let running = servers.filter_map(|(i, server)| Some((i, server.raft.as_ref()?)));
-        let leaders = running.filter(|(_, raft)| raft.is_leader());
-        let latest = leaders.max_by_key(|(_, raft)| Raft::current_term(raft));
-        latest.map(|(i, _)| i)
+        let running_servers = servers.filter_map(|(i, server)| Some((i, server.raft.as_ref()?)));
+        let leaders = running_servers.filter(|(_, raft)| raft.is_leader());
+        let latest_leader = leaders.max_by_key(|(_, raft)| Raft::current_term(raft));
+        latest_leader.map(|(i, _)| i)
     }
 
     /// Proposes a command to the leader.
     pub fn write(&mut self, name: &str) {
         let leader = self.leader().expect("there is a leader");
-        let proposed = self.cluster.raft(leader).propose(Op(name.to_owned()));
-        proposed.expect("it leads");
+        let result = self.cluster.raft(leader).propose(Op(name.to_owned()));
+        result.expect("the server is the leader");
     }
 
     /// Restarts a server with an empty disk.
