@@ -166,13 +166,13 @@ impl ScheduledHost {
         match (step, message_number) {
             (Step::Invoke(thread), _) => self.tracker.script.release_thread(thread),
             (Step::Deliver(_), Some(message_number)) => {
-                drop(self.tracker.in_flight.deliver(message_number))
+                self.tracker.in_flight.deliver(message_number);
             }
             (Step::Copy(_), Some(message_number)) => {
-                drop(self.tracker.in_flight.deliver_copy(message_number))
+                self.tracker.in_flight.deliver_copy(message_number);
             }
             (Step::Drop(_), Some(message_number)) => {
-                drop(self.tracker.in_flight.drop_message(message_number))
+                self.tracker.in_flight.drop_message(message_number);
             }
             (Step::Crash(node), _) => return Ok(Event::Crash { node }),
             (Step::Timeout(clock), _) => {

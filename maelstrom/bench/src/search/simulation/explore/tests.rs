@@ -66,9 +66,11 @@ fn observations(run: &Run) -> String {
         };
         match operation.kind {
             Kind::Invoke => {
-                drop(observations.insert(format!("{client} began after {completed_ops:?}")))
+                observations.insert(format!("{client} began after {completed_ops:?}"));
             }
-            Kind::Info => drop(observations.insert(format!("{client}: unknown"))),
+            Kind::Info => {
+                observations.insert(format!("{client}: unknown"));
+            }
             _ => {
                 let count = completed_ops
                     .iter()
