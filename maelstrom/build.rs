@@ -7,27 +7,27 @@ fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     println!(
         "cargo::rustc-env=EDDY_COMMIT={}",
-        commit().unwrap_or_default()
+        commit_suffix().unwrap_or_default()
     );
 }
 
-/// Returns the abbreviated commit hash in parentheses. Returns `None` outside a checkout, and in debug builds, which
-/// would otherwise be rebuilt after every commit.
-fn commit() -> Option<String> {
+/// Returns the abbreviated commit hash in parentheses. Returns `None` outside a Git checkout. Also returns `None` in
+/// debug builds, which would otherwise be rebuilt after every commit.
+fn commit_suffix() -> Option<String> {
     if std::env::var("PROFILE").as_deref() != Ok("release") {
         return None;
     }
-    let commit = git(&["rev-parse", "--short=10", "HEAD"])?;
+    let commit = run_git(&["rev-parse", "--short=10", "HEAD"])?;
     // The reflog of HEAD changes with every commit and checkout.
-    let log = git(&["rev-parse", "--git-path", "logs/HEAD"])?;
-    if Path::new(&log).exists() {
-        println!("cargo::rerun-if-changed={log}");
+    let reflog_path = run_git(&["rev-parse", "--git-path", "logs/HEAD"])?;
+    if Path::new(&reflog_path).exists() {
+        println!("cargo::rerun-if-changed={reflog_path}");
     }
     Some(format!(" ({commit})"))
 }
 
 /// Runs git and returns its output. Returns `None` if git is missing, fails or prints nothing.
-fn git(arguments: &[&str]) -> Option<String> {
+fn run_git(arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").args(arguments).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     let text = text.trim();

@@ -1,4 +1,5 @@
-//! Measures the time and memory that the checkers need for long histories, and how both grow.
+//! Measures the time and memory that the checkers need for long histories, and how both grow with the length of the
+//! history.
 //!
 //! Each history is generated and checked in a separate process, so that its peak memory can be
 //! measured. Times are CPU time, because a checker runs on one thread. The *slope* between two
@@ -13,40 +14,40 @@ use eddy::check;
 use eddy::edn::Value;
 use eddy::workload::Settings;
 
-use crate::histories::{SHAPES, Shape};
-use crate::memory::status;
-use crate::metrics::{median, processor_time};
-use crate::this_program;
+use crate::current_exe_command;
+use crate::histories::{HISTORY_KINDS, HistoryKind};
+use crate::memory::proc_status_bytes;
+use crate::metrics::{cpu_time, median};
 
-/// The steepest slope that still counts as *n* log *n*. It is higher than the theoretical 1.1 to
+/// The steepest slope that still counts as *n* log *n*. This limit is higher than the theoretical 1.1 to
 /// allow for cache misses and other load on the machine.
-const SLOPE_MAX: f64 = 1.5;
+const MAX_SLOPE: f64 = 1.5;
 
-/// The minimum size for which the slope is checked. A smaller history fits in the CPU caches while
-/// the next size does not, which inflates the slope.
-const SLOPE_MIN_SIZE: usize = 100_000;
+/// The minimum history size, in operations, for which the slope is checked. A smaller history fits in the CPU caches
+/// while the next size does not, which inflates the slope.
+const MIN_SIZE_FOR_SLOPE: usize = 100_000;
 
 /// The memory limit for checking a history, including the history itself, in MiB.
-const MEMORY_MAX: f64 = 1024.0;
+const MAX_MEMORY_MIB: f64 = 1024.0;
 
 const MIB: f64 = (1 << 20) as f64;
 
 /// A history to generate and check.
 #[derive(Clone)]
 pub struct Job {
-    shape: String,
+    kind: String,
     operations: usize,
 }
 
 impl FromStr for Job {
     type Err = String;
 
-    /// Parses the name of a kind of history and a number of operations, such as `kafka:1000`.
+    /// Parses a history kind and an operation count, such as `kafka:1000`.
     fn from_str(text: &str) -> Result<Job, String> {
-        let (shape, operations) = text.split_once(':').ok_or("expected NAME:OPERATIONS")?;
+        let (kind, operations) = text.split_once(':').ok_or("expected NAME:OPERATIONS")?;
         let operations = operations.parse().map_err(|error| format!("{error}"))?;
-        let shape = shape.to_owned();
-        Ok(Job { shape, operations })
+        let kind = kind.to_owned();
+        Ok(Job { kind, operations })
     }
 }
 
@@ -54,13 +55,13 @@ impl FromStr for Job {
 #[derive(Clone, Copy)]
 struct Cost {
     /// The number of scalars in the history's arguments and results.
-    values: f64,
+    scalar_count: f64,
     /// The CPU time of the checkers, in seconds.
     seconds: f64,
-    /// Memory of the history, in MiB.
-    history: f64,
-    /// Peak memory while the checkers run, in MiB.
-    peak: f64,
+    /// The memory used by the history, in MiB.
+    history_mib: f64,
+    /// The peak memory while the checkers run, in MiB.
+    peak_mib: f64,
 }
 
 impl Job {
@@ -69,67 +70,73 @@ impl Job {
     /// # Errors
     ///
     /// Returns an error if the verdict is wrong, or the memory use of the process cannot be read.
-    pub fn perform(&self) -> Result<String> {
-        let shape = Shape::named(&self.shape).context("there is no such history")?;
-        let (history, workload) = (shape.history(self.operations), shape.workload());
-        let values: u64 = history
+    pub fn run(&self) -> Result<String> {
+        let kind = HistoryKind::from_name(&self.kind).context("there is no such history")?;
+        let (history, workload) = (kind.generate(self.operations), kind.workload());
+        let scalar_count: u64 = history
             .iter()
-            .map(|operation| scalars(&operation.value))
+            .map(|operation| count_scalars(&operation.value))
             .sum();
         let settings = Settings::of_history(&*workload);
-        let before = status("VmRSS")?;
-        // Reset the peak, so that it reflects only the time while the checkers run.
+        let history_bytes = proc_status_bytes("VmRSS")?;
+        // Reset the peak memory counter, so that it covers only the checkers' run.
         fs::write("/proc/self/clear_refs", "5").context("resetting the peak memory counter")?;
-        let begin = processor_time();
+        let start = cpu_time();
         let results = check::check(&history, &*workload, &settings, None);
         let (report, explanation) = (results.to_edn(), results.explanation());
-        let time = processor_time() - begin;
-        let peak = status("VmHWM")?;
+        let time = cpu_time() - start;
+        let peak_bytes = proc_status_bytes("VmHWM")?;
         ensure!(
-            results.verdict() == shape.verdict && report.get("workload").is_some(),
+            results.verdict() == kind.verdict && report.get("workload").is_some(),
             "{} got the verdict {:?}: {explanation:?}",
-            shape.name,
+            kind.name,
             results.verdict()
         );
-        let (history, peak) = (before as f64 / MIB, peak as f64 / MIB);
-        Ok(format!("{values} {} {history} {peak}", time.as_secs_f64()))
+        let (history_mib, peak_mib) = (history_bytes as f64 / MIB, peak_bytes as f64 / MIB);
+        Ok(format!(
+            "{scalar_count} {} {history_mib} {peak_mib}",
+            time.as_secs_f64()
+        ))
     }
 
     /// Checks the history in a child process.
-    fn perform_in_child(&self) -> Result<Cost> {
-        let Job { shape, operations } = self;
-        let mut command = this_program()?;
-        command.args(["--judge", &format!("{shape}:{operations}")]);
+    fn run_in_child(&self) -> Result<Cost> {
+        let Job { kind, operations } = self;
+        let mut command = current_exe_command()?;
+        command.args(["--judge", &format!("{kind}:{operations}")]);
         let output = command.output().context("restarting this program")?;
-        let errors = String::from_utf8_lossy(&output.stderr);
+        let stderr = String::from_utf8_lossy(&output.stderr);
         ensure!(
             output.status.success(),
-            "{shape}, {operations} operations: {errors}"
+            "{kind}, {operations} operations: {stderr}"
         );
         let numbers = String::from_utf8(output.stdout)?;
         let numbers: Vec<f64> = numbers
             .split_whitespace()
             .map(str::parse)
             .collect::<Result<_, _>>()?;
-        let [values, seconds, history, peak] = numbers[..] else {
+        let [scalar_count, seconds, history_mib, peak_mib] = numbers[..] else {
             anyhow::bail!("expected four numbers, not {numbers:?}");
         };
         Ok(Cost {
-            values,
+            scalar_count,
             seconds,
-            history,
-            peak,
+            history_mib,
+            peak_mib,
         })
     }
 }
 
 /// Counts the scalars in a value.
-fn scalars(value: &Value) -> u64 {
+fn count_scalars(value: &Value) -> u64 {
     match value {
-        Value::List(items) | Value::Vector(items) => items.iter().map(scalars).sum(),
-        Value::Set(items) => items.iter().map(scalars).sum(),
-        Value::Map(entries) => entries.iter().map(|(k, v)| scalars(k) + scalars(v)).sum(),
-        Value::Tagged(tagged) => scalars(&tagged.1),
+        Value::List(items) | Value::Vector(items) => items.iter().map(count_scalars).sum(),
+        Value::Set(items) => items.iter().map(count_scalars).sum(),
+        Value::Map(entries) => entries
+            .iter()
+            .map(|(k, v)| count_scalars(k) + count_scalars(v))
+            .sum(),
+        Value::Tagged(tagged) => count_scalars(&tagged.1),
         _ => 1,
     }
 }
@@ -143,57 +150,60 @@ fn scalars(value: &Value) -> u64 {
 pub fn measure(names: &[String], sizes: &[usize], rounds: u32) -> Result<bool> {
     for name in names {
         ensure!(
-            Shape::named(name).is_some(),
+            HistoryKind::from_name(name).is_some(),
             "there is no history {name}; there are {}",
-            SHAPES.map(|shape| shape.name).join(", ")
+            HISTORY_KINDS.map(|kind| kind.name).join(", ")
         );
     }
     println!(
         "{:<18} {:>10} {:>12} {:>10} {:>6} {:>12} {:>9}",
         "history", "operations", "values", "seconds", "slope", "history MiB", "peak MiB"
     );
-    let mut all_met = true;
-    for shape in &SHAPES {
-        if names.is_empty() || names.iter().any(|name| name == shape.name) {
-            all_met &= measure_shape(shape, sizes, rounds)?;
+    let mut all_targets_met = true;
+    for kind in &HISTORY_KINDS {
+        if names.is_empty() || names.iter().any(|name| name == kind.name) {
+            all_targets_met &= measure_kind(kind, sizes, rounds)?;
         }
     }
     println!(
-        "targets: slope ≤ {SLOPE_MAX} from {SLOPE_MIN_SIZE} operations on, peak ≤ {MEMORY_MAX} MiB"
+        "targets: slope ≤ {MAX_SLOPE} from {MIN_SIZE_FOR_SLOPE} operations on, peak ≤ {MAX_MEMORY_MIB} MiB"
     );
-    Ok(all_met)
+    Ok(all_targets_met)
 }
 
-fn measure_shape(shape: &Shape, sizes: &[usize], rounds: u32) -> Result<bool> {
-    let mut all_met = true;
+fn measure_kind(kind: &HistoryKind, sizes: &[usize], rounds: u32) -> Result<bool> {
+    let mut all_targets_met = true;
     let mut previous: Option<(usize, f64)> = None;
     for &operations in sizes {
         let job = Job {
-            shape: shape.name.to_owned(),
+            kind: kind.name.to_owned(),
             operations,
         };
         let costs: Vec<Cost> = (0..rounds)
-            .map(|_| job.perform_in_child())
+            .map(|_| job.run_in_child())
             .collect::<Result<_>>()?;
         let median_of =
             |metric: fn(&Cost) -> f64| median(&costs.iter().map(metric).collect::<Vec<_>>());
-        let (seconds, peak) = (median_of(|cost| cost.seconds), median_of(|cost| cost.peak));
+        let (seconds, peak_mib) = (
+            median_of(|cost| cost.seconds),
+            median_of(|cost| cost.peak_mib),
+        );
         let slope = previous
             .map(|(size, time)| (seconds / time).ln() / (operations as f64 / size as f64).ln());
-        let is_steep = previous.is_some_and(|(size, _)| size >= SLOPE_MIN_SIZE)
-            && slope.is_some_and(|slope| slope > SLOPE_MAX);
-        let is_missed = is_steep || peak > MEMORY_MAX;
-        all_met &= !is_missed;
+        let is_too_steep = previous.is_some_and(|(size, _)| size >= MIN_SIZE_FOR_SLOPE)
+            && slope.is_some_and(|slope| slope > MAX_SLOPE);
+        let misses_target = is_too_steep || peak_mib > MAX_MEMORY_MIB;
+        all_targets_met &= !misses_target;
         println!(
-            "{:<18} {operations:>10} {:>12} {seconds:>10.3} {:>6} {:>12.0} {peak:>9.0}{}",
-            shape.name,
-            median_of(|cost| cost.values),
+            "{:<18} {operations:>10} {:>12} {seconds:>10.3} {:>6} {:>12.0} {peak_mib:>9.0}{}",
+            kind.name,
+            median_of(|cost| cost.scalar_count),
             slope.map_or(String::new(), |slope| format!("{slope:.2}")),
-            median_of(|cost| cost.history),
-            if is_missed { "  MISSED" } else { "" },
+            median_of(|cost| cost.history_mib),
+            if misses_target { "  MISSED" } else { "" },
         );
         previous = Some((operations, seconds));
     }
-    println!("  {}", shape.description);
-    Ok(all_met)
+    println!("  {}", kind.description);
+    Ok(all_targets_met)
 }

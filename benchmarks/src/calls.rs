@@ -13,12 +13,12 @@ use tokio::runtime::Builder;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-use crate::metrics::{Table, Target, per_second, processor_time};
+use crate::metrics::{Table, Target, cpu_time, per_second};
 
 /// The number of calls per round.
-const CALLS: u64 = 200_000;
+const CALLS_PER_ROUND: u64 = 200_000;
 
-/// Measures calls and adds their rows to the table.
+/// Measures RPC throughput and adds the results to the table.
 ///
 /// # Errors
 ///
@@ -28,7 +28,7 @@ pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
     let mut rates = concurrencies.map(|_| Vec::new());
     for _ in 0..rounds {
         for (concurrency, rates) in concurrencies.iter().zip(&mut rates) {
-            rates.push(per_second(CALLS, time_calls(*concurrency)?));
+            rates.push(per_second(CALLS_PER_ROUND, time_calls(*concurrency)?));
         }
     }
     for (concurrency, rates) in concurrencies.iter().zip(&rates) {
@@ -36,53 +36,50 @@ pub fn measure(table: &mut Table, rounds: u32) -> anyhow::Result<()> {
             1 => "calls between two nodes, one at a time".to_owned(),
             _ => format!("calls between two nodes, {concurrency} concurrent"),
         };
-        table.row(&label, "calls/s", rates, Target::None);
+        table.add_row(&label, "calls/s", rates, Target::None);
     }
     Ok(())
 }
 
-/// Returns the CPU time of all calls, made by `concurrency` tasks.
+/// Makes `CALLS_PER_ROUND` calls from `concurrency` tasks, and returns the total CPU time.
 fn time_calls(concurrency: u64) -> anyhow::Result<Duration> {
     let runtime = Builder::new_current_thread()
         .enable_time()
         .build_local(Default::default())?;
     runtime.block_on(async {
-        let (to_caller, callers_inbox) = mpsc::unbounded_channel();
-        let (to_callee, callees_inbox) = mpsc::unbounded_channel();
+        let (to_caller, caller_inbox) = mpsc::unbounded_channel();
+        let (to_callee, callee_inbox) = mpsc::unbounded_channel();
         for (name, inbox) in [("n2", &to_callee), ("n1", &to_caller)] {
             let body =
                 json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": ["n1", "n2"]});
             let init = json!({"src": "c0", "dest": name, "body": body});
             inbox.send(init.to_string().into_bytes())?;
         }
-        let (time_sender, time) = oneshot::channel();
-        let task = RefCell::new(Some((concurrency, time_sender)));
-        let link = |inbound, other| Link {
+        let (time_sender, time_receiver) = oneshot::channel();
+        let call_job = RefCell::new(Some((concurrency, time_sender)));
+        let link = |inbound, to_peer| Link {
             inbound,
-            outbound: Box::new(Wire(other)),
+            outbound: Box::new(ChannelWriter(to_peer)),
         };
         let seams = || Seams {
             log: Rc::new(|_| {}),
             ..Seams::simulated(1)
         };
-        let (caller, callee) = (
-            link(callers_inbox, to_callee),
-            link(callees_inbox, to_caller),
-        );
+        let (caller, callee) = (link(caller_inbox, to_callee), link(callee_inbox, to_caller));
         let mut nodes = JoinSet::new();
         nodes.spawn_local(glomers::serve(callee, seams(), |_| Adder::default()));
-        nodes.spawn_local(glomers::serve(caller, seams(), |_| Adder { task }));
-        time.await.context("a call failed")
+        nodes.spawn_local(glomers::serve(caller, seams(), |_| Adder { call_job }));
+        time_receiver.await.context("a call failed")
     })
 }
 
-/// A writer that sends its batches to the other node.
-struct Wire(mpsc::UnboundedSender<Vec<u8>>);
+/// A writer that sends each batch of bytes to the other node over a channel.
+struct ChannelWriter(mpsc::UnboundedSender<Vec<u8>>);
 
-impl Write for Wire {
+impl Write for ChannelWriter {
     fn write(&mut self, batch: &[u8]) -> io::Result<usize> {
-        let sent = self.0.send(batch.to_vec());
-        sent.map_err(|_| io::ErrorKind::BrokenPipe)?;
+        let result = self.0.send(batch.to_vec());
+        result.map_err(|_| io::ErrorKind::BrokenPipe)?;
         Ok(batch.len())
     }
 
@@ -91,11 +88,11 @@ impl Write for Wire {
     }
 }
 
-/// A node that answers calls, and makes calls if it has a task.
+/// A node that serves `add` requests. If `call_job` is set, the node also sends such requests to `n2`.
 #[derive(Default)]
 struct Adder {
-    /// The concurrency of the calls, and the channel for their total time.
-    task: RefCell<Option<(u64, oneshot::Sender<Duration>)>>,
+    /// The number of concurrent callers, and a channel for reporting the total CPU time.
+    call_job: RefCell<Option<(u64, oneshot::Sender<Duration>)>>,
 }
 
 #[derive(Deserialize)]
@@ -126,13 +123,13 @@ impl Node for Adder {
     }
 
     async fn background(&self, cx: &Context) {
-        let Some((concurrency, time_sender)) = self.task.take() else {
+        let Some((concurrency, time_sender)) = self.call_job.take() else {
             return;
         };
-        let begin = processor_time();
+        let start = cpu_time();
         let mut callers = JoinSet::new();
         for _ in 0..concurrency {
-            callers.spawn_local(call_repeatedly(cx.clone(), CALLS / concurrency));
+            callers.spawn_local(call_repeatedly(cx.clone(), CALLS_PER_ROUND / concurrency));
         }
         while let Some(outcome) = callers.join_next().await {
             if !matches!(outcome, Ok(Ok(()))) {
@@ -140,12 +137,12 @@ impl Node for Adder {
             }
         }
         // Ignore a send error, which only means that the measurement was aborted.
-        let _ = time_sender.send(processor_time() - begin);
+        let _ = time_sender.send(cpu_time() - start);
     }
 }
 
-async fn call_repeatedly(cx: Context, times: u64) -> Result<()> {
-    for n in 0..times {
+async fn call_repeatedly(cx: Context, count: u64) -> Result<()> {
+    for n in 0..count {
         let Reply::AddOk { sum } = cx.call("n2", &Add { a: n, b: 1 }).await?;
         if sum != n + 1 {
             return Err(Error::crash("the sum is wrong"));

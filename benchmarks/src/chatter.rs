@@ -1,4 +1,4 @@
-//! Nodes that send messages to each other all the time, independently of clients.
+//! Nodes that send messages to each other continuously, independently of clients.
 //!
 //! The number of messages does not affect the size of the history, so a long run shows how much
 //! memory the harness itself retains.
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use glomers::prelude::*;
 
-/// The requests of clients and nodes.
+/// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -16,17 +16,17 @@ pub enum Request {
         /// The value to return.
         echo: Value,
     },
-    /// A message from another node; it has no reply.
+    /// A message from another node, which gets no reply.
     Chat,
 }
 
-/// The replies to clients.
+/// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
     /// The reply to `echo`.
     EchoOk {
-        /// The value of the request.
+        /// The value from the request.
         echo: Value,
     },
 }
@@ -35,12 +35,12 @@ pub enum Reply {
 #[serde(tag = "type", rename = "chat")]
 struct Chat {}
 
-/// A node that sends a message to other nodes each round, and answers clients' echo requests.
+/// A node that sends a message to other nodes each round, and replies to echo requests from clients.
 #[derive(Clone, Copy)]
 pub struct Chatter {
     /// The time between two rounds.
     pub interval: Duration,
-    /// The number of nodes that each node sends to per round. They are its successors in a ring.
+    /// The number of receivers per round. The receivers are the sender's successors in a ring of all nodes.
     pub receivers: usize,
 }
 

@@ -1,11 +1,11 @@
 //! Compares Eddy's checkers with porcupine-rs, todc and adya on the same histories.
 //!
-//! Eddy is measured from reading the file to the verdict, as in `eddy check`. The other checkers
-//! are libraries that work on values in memory. They are built in a separate package,
+//! Eddy's time includes reading the history file, as in `eddy check`. The other checkers
+//! are libraries that take an in-memory history. All checkers are built in a separate package,
 //! `benchmarks/judges`.
 //!
 //! Each history is generated and checked in a separate process. The checkers take turns, so that
-//! other load on the machine affects all of them alike. A checker is stopped after ten seconds, or
+//! other load on the machine affects all of them equally. A checker is stopped after ten seconds, or
 //! after a minute if the history has transactions or a million operations.
 
 use std::io::Read;
@@ -15,21 +15,22 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 
 use crate::metrics::median;
-use crate::program;
+use crate::program_path;
 
-/// A kind of history. `history` holds the arguments for `judges`, to which the seed is appended.
+/// A row of the results table: one kind of history, and the checkers to compare on it.
 struct Row {
     name: &'static str,
-    history: &'static str,
-    peers: &'static [&'static str],
+    /// The arguments that select the history in the `judges` program. The seed is appended to them.
+    history_spec: &'static str,
+    other_checkers: &'static [&'static str],
     is_valid: bool,
-    limit: Duration,
+    timeout: Duration,
 }
 
 impl Row {
     /// Returns the model that Eddy checks the history against.
     fn model(&self) -> &'static str {
-        if self.history.starts_with("lists") {
+        if self.history_spec.starts_with("lists") {
             "list-append"
         } else {
             "register"
@@ -37,82 +38,82 @@ impl Row {
     }
 }
 
-/// Returns a row for registers. The numbers in `history` are the operations, clients, keys, values
+/// Returns a row for a register history. `history_spec` gives the numbers of operations, clients, keys, values
 /// (0 for unique values), unanswered calls and stale reads.
-const fn registers(name: &'static str, history: &'static str, is_valid: bool) -> Row {
+const fn register_row(name: &'static str, history_spec: &'static str, is_valid: bool) -> Row {
     Row {
         name,
-        history,
-        peers: &["porcupine-rs", "todc"],
+        history_spec,
+        other_checkers: &["porcupine-rs", "todc"],
         is_valid,
-        limit: Duration::from_secs(10),
+        timeout: Duration::from_secs(10),
     }
 }
 
-const fn transactions(name: &'static str, history: &'static str) -> Row {
+const fn list_append_row(name: &'static str, history_spec: &'static str) -> Row {
     Row {
         name,
-        history,
-        peers: &["adya"],
+        history_spec,
+        other_checkers: &["adya"],
         is_valid: true,
-        limit: Duration::from_secs(60),
+        timeout: Duration::from_secs(60),
     }
 }
 
-const fn within_a_minute(row: Row) -> Row {
+const fn with_one_minute_timeout(row: Row) -> Row {
     Row {
-        limit: Duration::from_secs(60),
+        timeout: Duration::from_secs(60),
         ..row
     }
 }
 
 const ROWS: [Row; 14] = [
-    registers(
+    register_row(
         "1,000 operations, 10 clients, 5 values, a stale read",
         "registers 1000 10 1 5 0 1",
         false,
     ),
-    registers("… 20 clients", "registers 1000 20 1 5 0 0", true),
-    registers("… 40 clients", "registers 1000 40 1 5 0 0", true),
-    registers(
+    register_row("… 20 clients", "registers 1000 20 1 5 0 0", true),
+    register_row("… 40 clients", "registers 1000 40 1 5 0 0", true),
+    register_row(
         "… 20 clients, unique values, a stale read",
         "registers 1000 20 1 0 0 1",
         false,
     ),
-    registers(
+    register_row(
         "… 10 clients, unique values, 200 unanswered",
         "registers 1000 10 1 0 200 0",
         true,
     ),
-    registers(
+    register_row(
         "… 40 clients, unique values",
         "registers 1000 40 1 0 0 0",
         true,
     ),
-    registers(
+    register_row(
         "100,000 operations, 10 clients, 5 values",
         "registers 100000 10 1 5 0 0",
         true,
     ),
-    registers(
+    register_row(
         "200,000 operations, 40 clients, unique values",
         "registers 200000 40 1 0 0 0",
         true,
     ),
-    registers("… a stale read", "registers 200000 40 1 0 0 1", false),
-    within_a_minute(registers(
+    register_row("… a stale read", "registers 200000 40 1 0 0 1", false),
+    with_one_minute_timeout(register_row(
         "1,000,000 operations on 1,000 keys, 10 clients, 5 values",
         "registers 1000000 10 1000 5 0 0",
         true,
     )),
-    within_a_minute(registers(
+    with_one_minute_timeout(register_row(
         "… a stale read",
         "registers 1000000 10 1000 5 0 1",
         false,
     )),
-    transactions("10,000 transactions on lists", "lists 10000"),
-    transactions("100,000 transactions", "lists 100000"),
-    transactions("1,000,000 transactions", "lists 1000000"),
+    list_append_row("10,000 transactions on lists", "lists 10000"),
+    list_append_row("100,000 transactions", "lists 100000"),
+    list_append_row("1,000,000 transactions", "lists 1000000"),
 ];
 
 /// Prints the median CPU time and peak memory of each checker, with one seed per round.
@@ -128,19 +129,19 @@ pub fn measure(rounds: u32) -> Result<()> {
     for row in &ROWS {
         let eddy_cost =
             measure_checker("eddy", row, rounds)?.context("eddy did not answer in time")?;
-        let mut line = format!("{:<58} {:>18}", row.name, text(eddy_cost));
-        for &peer in row.peers {
-            let cost = measure_checker(peer, row, rounds)?;
+        let mut line = format!("{:<58} {:>18}", row.name, format_cost(eddy_cost));
+        for &checker in row.other_checkers {
+            let cost = measure_checker(checker, row, rounds)?;
             let ratio = cost.map(|(seconds, _)| format!(" ({:.1} times)", seconds / eddy_cost.0));
-            let cost = cost.map_or("?".to_owned(), text);
-            line += &format!("  {peer} {cost}{}", ratio.unwrap_or_default());
+            let cost = cost.map_or("?".to_owned(), format_cost);
+            line += &format!("  {checker} {cost}{}", ratio.unwrap_or_default());
         }
         println!("{line}");
     }
     Ok(())
 }
 
-fn text((seconds, mebibytes): (f64, f64)) -> String {
+fn format_cost((seconds, mebibytes): (f64, f64)) -> String {
     format!("{seconds:.3} / {mebibytes:.0}")
 }
 
@@ -151,7 +152,7 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
     let file = std::env::temp_dir().join(format!("eddy-bench-{}.edn", std::process::id()));
     for seed in 1..=rounds {
         let seed = seed.to_string();
-        let history_arguments = row.history.split(' ').chain([&*seed]);
+        let history_arguments = row.history_spec.split(' ').chain([&*seed]);
         let line = match checker {
             "eddy" => {
                 let (path, model) = (
@@ -161,14 +162,18 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
                 );
                 let write_result = run_judges(
                     ["write", path].into_iter().chain(history_arguments),
-                    row.limit,
+                    row.timeout,
                 );
-                let line = write_result
-                    .and_then(|_| run_judges(["eddy", "file", path, model].into_iter(), row.limit));
+                let line = write_result.and_then(|_| {
+                    run_judges(["eddy", "file", path, model].into_iter(), row.timeout)
+                });
                 std::fs::remove_file(&file).context("the history was not written")?;
                 line?
             }
-            peer => run_judges([peer].into_iter().chain(history_arguments), row.limit)?,
+            other_checker => run_judges(
+                [other_checker].into_iter().chain(history_arguments),
+                row.timeout,
+            )?,
         };
         let Some(line) = line else {
             return Ok(None);
@@ -178,7 +183,11 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
         };
         let expected = if row.is_valid { "valid" } else { "invalid" };
         if verdict != expected {
-            ensure!(checker != "eddy", "{}, seed {seed}: {verdict}", row.history);
+            ensure!(
+                checker != "eddy",
+                "{}, seed {seed}: {verdict}",
+                row.history_spec
+            );
             return Ok(None);
         }
         seconds.push(time.parse()?);
@@ -187,19 +196,19 @@ fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64,
     Ok(Some((median(&seconds), median(&mebibytes))))
 }
 
-/// Runs `judges` and returns its output, or `None` if it times out or prints nothing.
+/// Runs the `judges` program and returns its output, or `None` if it times out or prints nothing.
 fn run_judges<'a>(
     arguments: impl Iterator<Item = &'a str>,
-    limit: Duration,
+    timeout: Duration,
 ) -> Result<Option<String>> {
-    let mut child = Command::new(program("../judges/release/judges")?)
+    let mut child = Command::new(program_path("../judges/release/judges")?)
         .args(arguments)
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()?;
-    let begin = Instant::now();
+    let start = Instant::now();
     while child.try_wait()?.is_none() {
-        if begin.elapsed() > limit {
+        if start.elapsed() > timeout {
             child.kill()?;
             child.wait()?;
             return Ok(None);

@@ -1,4 +1,4 @@
-//! Measures echo throughput over pipes, for this runtime and others.
+//! Measures echo throughput over pipes, for the `glomers` runtime and two baselines.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -9,74 +9,74 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 
 use crate::metrics::{Table, Target, median, milliseconds, per_second};
-use crate::program;
+use crate::program_path;
 
 const INIT: &str = r#"{"id":0,"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#;
 
 /// The number of process starts per round.
-const STARTS: usize = 20;
+const STARTS_PER_ROUND: usize = 20;
 
-/// An echo node under measurement.
-struct Contender {
+/// An echo node to benchmark, and its throughput in each round.
+struct EchoNode {
     name: &'static str,
     path: &'static str,
-    /// Whether replies must keep the order of requests.
-    in_order: bool,
+    /// Whether replies must be in the same order as the requests.
+    must_keep_order: bool,
     rates: Vec<f64>,
 }
 
-/// Measures echo and adds its rows to the table.
+/// Measures echo throughput and startup time, and adds the results to the table.
 ///
 /// # Errors
 ///
 /// Returns an error if a node is missing or sends wrong replies.
-pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
-    let contender = |name, path, in_order| Contender {
+pub fn measure(table: &mut Table, rounds: u32, request_count: usize) -> Result<()> {
+    let new_node = |name, path, must_keep_order| EchoNode {
         name,
         path,
-        in_order,
+        must_keep_order,
         rates: Vec::new(),
     };
-    let mut contenders = [
-        contender("this runtime", "echo", true),
-        contender("a bare loop over serde_json", "bare-echo", true),
-        // This runtime handles every request in a separate task, so replies may be reordered.
-        contender(
+    let mut nodes = [
+        new_node("this runtime", "echo", true),
+        new_node("a bare loop over serde_json", "bare-echo", true),
+        // `maelstrom-node` handles every request in a separate task, so replies may be reordered.
+        new_node(
             "the crate maelstrom-node",
             "../peer/release/peer-echo",
             false,
         ),
     ];
-    let input = requests_of_about_100_bytes(requests);
+    let input = generate_requests(request_count);
     let mut startup_times = Vec::new();
     for _ in 0..rounds {
-        for contender in &mut contenders {
-            let time = exchange(contender, &input, requests)
-                .with_context(|| format!("echo by {}", contender.name))?;
-            contender.rates.push(per_second(requests as u64, time));
+        for node in &mut nodes {
+            let time = time_requests(node, &input, request_count)
+                .with_context(|| format!("echo by {}", node.name))?;
+            node.rates.push(per_second(request_count as u64, time));
         }
-        for _ in 0..STARTS {
+        for _ in 0..STARTS_PER_ROUND {
             startup_times.push(milliseconds(startup_time("echo")?));
         }
     }
-    for contender in &contenders {
-        let label = format!("echo through pipes: {}", contender.name);
-        table.row(&label, "replies/s", &contender.rates, Target::None);
+    for node in &nodes {
+        let label = format!("echo through pipes: {}", node.name);
+        table.add_row(&label, "replies/s", &node.rates, Target::None);
     }
-    let [ours, bare, peer] = contenders.map(|contender| median(&contender.rates));
-    table.row(
+    let [our_rate, bare_loop_rate, maelstrom_node_rate] = nodes.map(|node| median(&node.rates));
+    table.add_row(
         "  this runtime, relative to the bare loop",
         "×",
-        &[ours / bare],
+        &[our_rate / bare_loop_rate],
         Target::AtLeast(0.6),
     );
-    table.row(
+    table.add_row(
         "  this runtime, relative to maelstrom-node",
         "×",
-        &[ours / peer],
+        &[our_rate / maelstrom_node_rate],
         Target::AtLeast(10.0),
     );
-    table.row(
+    table.add_row(
         "from process start to init_ok",
         "ms",
         &startup_times,
@@ -85,7 +85,8 @@ pub fn measure(table: &mut Table, rounds: u32, requests: usize) -> Result<()> {
     Ok(())
 }
 
-fn requests_of_about_100_bytes(count: usize) -> Vec<u8> {
+/// Returns `count` echo requests of about 100 bytes each, one per line.
+fn generate_requests(count: usize) -> Vec<u8> {
     let mut input = Vec::with_capacity(count * 104);
     // Starts at 1 because some runtimes treat a msg_id of 0 as missing.
     for id in 1..=count {
@@ -99,7 +100,7 @@ fn requests_of_about_100_bytes(count: usize) -> Vec<u8> {
 }
 
 fn spawn(path: &str) -> Result<Child> {
-    let program = program(path)?;
+    let program = program_path(path)?;
     Command::new(&program)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -110,9 +111,9 @@ fn spawn(path: &str) -> Result<Child> {
 
 /// Returns the time from the first request to the last reply.
 ///
-/// Replies are verified afterward, so that verification does not slow down the node under measurement.
-fn exchange(contender: &Contender, input: &[u8], requests: usize) -> Result<Duration> {
-    let mut child = spawn(contender.path)?;
+/// Replies are verified afterward, so that verification does not slow down the node.
+fn time_requests(node: &EchoNode, input: &[u8], request_count: usize) -> Result<Duration> {
+    let mut child = spawn(node.path)?;
     let mut stdin = child.stdin.take().context("stdin was piped")?;
     let mut stdout = BufReader::new(child.stdout.take().context("stdout was piped")?);
     writeln!(stdin, "{INIT}")?;
@@ -124,37 +125,37 @@ fn exchange(contender: &Contender, input: &[u8], requests: usize) -> Result<Dura
     );
 
     let mut output = Vec::with_capacity(input.len() + input.len() / 4);
-    let begin = Instant::now();
-    let written = thread::scope(|scope| {
+    let start = Instant::now();
+    let write_result = thread::scope(|scope| {
         let writer = scope.spawn(move || stdin.write_all(input));
-        read_lines(&mut stdout, &mut output, requests)?;
+        read_lines(&mut stdout, &mut output, request_count)?;
         writer.join().expect("writing does not panic")
     });
-    let time = begin.elapsed();
-    written?;
+    let time = start.elapsed();
+    write_result?;
     ensure!(child.wait()?.success(), "the node exited with an error");
-    verify(&output, requests, contender.in_order)?;
+    verify_replies(&output, request_count, node.must_keep_order)?;
     Ok(time)
 }
 
 fn read_lines(pipe: &mut impl Read, output: &mut Vec<u8>, count: usize) -> std::io::Result<()> {
     let mut chunk = vec![0; 1 << 16];
-    let mut lines = 0;
-    while lines < count {
+    let mut line_count = 0;
+    while line_count < count {
         let length = pipe.read(&mut chunk)?;
         if length == 0 {
             break;
         }
         let chunk = &chunk[..length];
-        lines += chunk.iter().filter(|byte| **byte == b'\n').count();
+        line_count += chunk.iter().filter(|byte| **byte == b'\n').count();
         output.extend_from_slice(chunk);
     }
     Ok(())
 }
 
-/// Checks that every request has exactly one correct reply. If `in_order` is set, also checks the
+/// Checks that every request has exactly one correct reply. If `must_keep_order` is set, also checks the
 /// order of the replies.
-fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
+fn verify_replies(output: &[u8], request_count: usize, must_keep_order: bool) -> Result<()> {
     #[derive(Deserialize)]
     struct Message<'a> {
         src: &'a str,
@@ -170,7 +171,7 @@ fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
         echo: &'a str,
     }
     let text = std::str::from_utf8(output)?;
-    let mut answered = vec![false; requests + 1];
+    let mut answered = vec![false; request_count + 1];
     answered[0] = true;
     for (position, line) in (1..).zip(text.lines()) {
         let Message { src, dest, body } =
@@ -180,7 +181,7 @@ fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
             && body.echo == format!("Please echo {id:07}");
         ensure!(is_correct, "wrong reply: {line}");
         ensure!(
-            !in_order || position == id,
+            !must_keep_order || position == id,
             "reply {id} is at position {position}"
         );
         match answered.get_mut(id) {
@@ -188,21 +189,24 @@ fn verify(output: &[u8], requests: usize, in_order: bool) -> Result<()> {
             _ => bail!("duplicate reply: {line}"),
         }
     }
-    let unanswered = answered.iter().filter(|answered| !**answered).count();
-    ensure!(unanswered == 0, "{unanswered} requests without a reply");
+    let unanswered_count = answered.iter().filter(|answered| !**answered).count();
+    ensure!(
+        unanswered_count == 0,
+        "{unanswered_count} requests without a reply"
+    );
     Ok(())
 }
 
-/// Returns the time from the start of a process to its `init_ok`.
+/// Returns the time from spawning a node until it replies with `init_ok`.
 fn startup_time(path: &str) -> Result<Duration> {
-    let begin = Instant::now();
+    let start = Instant::now();
     let mut child = spawn(path)?;
     let mut stdin = child.stdin.take().context("stdin was piped")?;
     let mut stdout = BufReader::new(child.stdout.take().context("stdout was piped")?);
     writeln!(stdin, "{INIT}")?;
     let mut init_ok = String::new();
     stdout.read_line(&mut init_ok)?;
-    let time = begin.elapsed();
+    let time = start.elapsed();
     ensure!(
         init_ok.contains("init_ok"),
         "unexpected reply to init: {init_ok}"

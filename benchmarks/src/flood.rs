@@ -1,6 +1,6 @@
 //! Broadcast by flooding: every node forwards each new value to all neighbors except the sender.
 //!
-//! In a total topology of N nodes this takes about N² messages per value, which makes it a good load.
+//! With N fully connected nodes, flooding takes about N² messages per value, which makes it a good load generator.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use std::fmt::Write;
 use glomers::prelude::*;
 use serde_json::value::RawValue;
 
-/// The requests of clients and nodes.
+/// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -18,7 +18,7 @@ pub enum Request {
         /// The neighbors of each node.
         topology: BTreeMap<String, Vec<String>>,
     },
-    /// A client's value.
+    /// A value from a client.
     Broadcast {
         /// The value.
         message: u64,
@@ -32,7 +32,7 @@ pub enum Request {
     },
 }
 
-/// The replies to clients.
+/// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
@@ -57,11 +57,10 @@ struct Forward {
 #[derive(Default)]
 pub struct Flood {
     neighbors: RefCell<Vec<String>>,
-    known: RefCell<KnownValues>,
+    known_values: RefCell<KnownValues>,
 }
 
-/// The known values, both as a set and as the serialized content of a JSON list, which makes reads
-/// cheap.
+/// The known values, both as a set and as comma-separated JSON. The serialized form makes reads cheap.
 #[derive(Default)]
 struct KnownValues {
     values: BTreeSet<u64>,
@@ -71,7 +70,7 @@ struct KnownValues {
 impl Flood {
     /// Stores and forwards a value, if it is new.
     fn store_and_forward(&self, message: u64, cx: &Context) {
-        let KnownValues { values, serialized } = &mut *self.known.borrow_mut();
+        let KnownValues { values, serialized } = &mut *self.known_values.borrow_mut();
         if !values.insert(message) {
             return;
         }
@@ -104,7 +103,7 @@ impl Node for Flood {
                 None
             }
             Request::Read => {
-                let list = format!("[{}]", self.known.borrow().serialized);
+                let list = format!("[{}]", self.known_values.borrow().serialized);
                 let messages = RawValue::from_string(list).expect("a list of numbers is JSON");
                 Some(Reply::ReadOk { messages })
             }

@@ -1,4 +1,4 @@
-//! The nodes that `make bench` uses as load. They send many messages and do little else, so the
+//! The nodes that `make bench` uses to generate load. They send many messages and do little else, so the
 //! measurements reflect the cost of the runtime or the harness.
 
 mod chatter;

@@ -1,8 +1,7 @@
-//! `make bench`: measures the performance of the runtime and the harness, and compares it with the
-//! targets.
+//! `make bench`: measures the performance of the runtime and the harness, and compares the results with their targets.
 //!
-//! Every result is the median of several rounds. Programs that are compared run alternately, so
-//! that other load on the machine affects all of them. Memory is measured in a separate process.
+//! Every result is the median of several rounds. The programs in a comparison take turns, so that other load on the
+//! machine affects them equally. Memory is measured in a separate process.
 
 #![allow(
     clippy::disallowed_methods,
@@ -114,8 +113,8 @@ enum Part {
 impl Part {
     /// Returns whether to measure this part. Parts that take minutes run only on request.
     fn is_selected(self, parts: &[Part]) -> bool {
-        match parts.is_empty() {
-            true => !matches!(
+        if parts.is_empty() {
+            !matches!(
                 self,
                 Part::Analyze
                     | Part::Check
@@ -123,8 +122,9 @@ impl Part {
                     | Part::Simulate
                     | Part::Swarm
                     | Part::FirstRun
-            ),
-            false => parts.contains(&self),
+            )
+        } else {
+            parts.contains(&self)
         }
     }
 }
@@ -143,15 +143,15 @@ fn main() -> ExitCode {
 
 /// Measures the selected parts. Returns whether all targets are met.
 fn measure(options: &Options) -> Result<bool> {
-    if let Some(alone) = options.alone {
-        println!("{}", alone.measure(options.messages)?);
+    if let Some(metric) = options.alone {
+        println!("{}", metric.measure(options.messages)?);
         return Ok(true);
     }
     if let Some(job) = &options.judge {
-        println!("{}", job.perform()?);
+        println!("{}", job.run()?);
         return Ok(true);
     }
-    let (mut table, mut all_met) = (Table::default(), true);
+    let (mut table, mut all_targets_met) = (Table::default(), true);
     for &part in Part::value_variants() {
         if !part.is_selected(&options.parts) {
             continue;
@@ -171,15 +171,16 @@ fn measure(options: &Options) -> Result<bool> {
                 saturate::measure(&options.programs, &options.clients, options.rounds)?;
             }
             Part::Analyze => {
-                all_met &= analyze::measure(&options.histories, &options.sizes, options.rounds)?;
+                all_targets_met &=
+                    analyze::measure(&options.histories, &options.sizes, options.rounds)?;
             }
         }
     }
-    Ok(all_met && table.all_met())
+    Ok(all_targets_met && table.all_targets_met())
 }
 
 /// Returns the path of a program that `make bench` built. `path` is relative to the build directory.
-fn program(path: &str) -> Result<PathBuf> {
+fn program_path(path: &str) -> Result<PathBuf> {
     let program = build_directory()?.join(path);
     ensure!(
         program.exists(),
@@ -191,13 +192,15 @@ fn program(path: &str) -> Result<PathBuf> {
 
 /// Returns the directory of this program, such as `target/release`.
 fn build_directory() -> Result<PathBuf> {
-    let this = std::env::current_exe().context("finding this program")?;
-    let directory = this.parent().context("a program is in a directory")?;
+    let current_exe = std::env::current_exe().context("finding this program")?;
+    let directory = current_exe
+        .parent()
+        .context("a program is in a directory")?;
     Ok(directory.to_owned())
 }
 
 /// Runs a command that must succeed, and returns its standard output.
-fn run(command: &mut Command) -> Result<Vec<u8>> {
+fn run_command(command: &mut Command) -> Result<Vec<u8>> {
     let output = command
         .output()
         .with_context(|| format!("starting {command:?}"))?;
@@ -210,8 +213,8 @@ fn run(command: &mut Command) -> Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-/// Returns a command that runs this program again.
-fn this_program() -> Result<Command> {
+/// Returns a command that starts another instance of this program.
+fn current_exe_command() -> Result<Command> {
     Ok(Command::new(
         std::env::current_exe().context("finding this program")?,
     ))

@@ -1,4 +1,4 @@
-//! Measures the memory per pending call, and compares the memory of a long simulation with a short one.
+//! Measures the memory per pending call, and compares the peak memory of a long and a short simulation.
 
 use std::fs;
 use std::io;
@@ -16,11 +16,11 @@ use serde_json::json;
 use tokio::runtime::Builder;
 use tokio::sync::{mpsc, oneshot};
 
+use crate::current_exe_command;
 use crate::metrics::{Table, Target};
-use crate::this_program;
 
 /// The number of concurrent calls.
-const PENDING: u32 = 200_000;
+const PENDING_CALLS: u32 = 200_000;
 
 /// The number of nodes in the simulations.
 const NODES: u64 = 25;
@@ -28,8 +28,8 @@ const NODES: u64 = 25;
 /// Messages between nodes per millisecond of virtual time: one for each ordered pair of nodes.
 const MESSAGES_PER_MS: u64 = NODES * (NODES - 1);
 
-/// The approximate number of operations. It is independent of the length of the run, so that all
-/// histories have the same size.
+/// The approximate number of client operations per simulation. The number is independent of the length of the run, so
+/// that all histories have the same size.
 const OPERATIONS: f64 = 200.0;
 
 /// A metric that is measured in a separate process.
@@ -63,18 +63,18 @@ impl IsolatedMetric {
     /// Measures the metric in this process.
     pub fn measure(self, messages: u64) -> Result<f64> {
         match self {
-            IsolatedMetric::PendingCalls => pending_calls(),
-            IsolatedMetric::LongSimulation => long_simulation(messages),
+            IsolatedMetric::PendingCalls => bytes_per_pending_call(),
+            IsolatedMetric::LongSimulation => simulation_peak_mib(messages),
         }
     }
 
     /// Measures the metric in a child process.
     fn measure_in_child(self, messages: u64) -> Result<f64> {
-        let mut command = this_program()?;
+        let mut command = current_exe_command()?;
         command.args(["--alone", self.name(), "--messages", &messages.to_string()]);
         let output = command.output().context("restarting this program")?;
-        let errors = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "{}: {errors}", self.name());
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "{}: {stderr}", self.name());
         let metric = String::from_utf8(output.stdout)?;
         metric
             .trim()
@@ -83,7 +83,7 @@ impl IsolatedMetric {
     }
 }
 
-/// Measures memory and adds its rows to the table. On systems other than Linux, it only prints a note.
+/// Measures memory use and adds the results to the table. On systems other than Linux, only prints a note.
 ///
 /// # Errors
 ///
@@ -95,18 +95,23 @@ pub fn measure(table: &mut Table, messages: u64) -> Result<()> {
     }
     let bytes = IsolatedMetric::PendingCalls.measure_in_child(messages)?;
     let label = "memory per pending call, each in its own task";
-    table.row(label, "bytes", &[bytes], Target::None);
-    let short = IsolatedMetric::LongSimulation.measure_in_child(messages / 10)?;
-    let long = IsolatedMetric::LongSimulation.measure_in_child(messages)?;
+    table.add_row(label, "bytes", &[bytes], Target::None);
+    let short_run_mib = IsolatedMetric::LongSimulation.measure_in_child(messages / 10)?;
+    let long_run_mib = IsolatedMetric::LongSimulation.measure_in_child(messages)?;
     let label = format!("peak memory of a simulation of {messages} messages");
-    table.row(&label, "MiB", &[long], Target::None);
+    table.add_row(&label, "MiB", &[long_run_mib], Target::None);
     let label = "  relative to one with a tenth of the messages";
-    table.row(label, "×", &[long / short], Target::AtMost(1.2));
+    table.add_row(
+        label,
+        "×",
+        &[long_run_mib / short_run_mib],
+        Target::AtMost(1.2),
+    );
     Ok(())
 }
 
 /// Returns a field of `/proc/self/status`, in bytes.
-pub fn status(field: &str) -> Result<u64> {
+pub fn proc_status_bytes(field: &str) -> Result<u64> {
     let status = fs::read_to_string("/proc/self/status")
         .context("reading /proc/self/status, which needs Linux")?;
     let line = status.lines().find_map(|line| line.strip_prefix(field));
@@ -118,7 +123,7 @@ pub fn status(field: &str) -> Result<u64> {
     Ok(kib * 1024)
 }
 
-fn long_simulation(messages: u64) -> Result<f64> {
+fn simulation_peak_mib(messages: u64) -> Result<f64> {
     // Run 5% longer than it takes to send the messages, because a run ends early if no operation is
     // due before its time limit.
     let duration = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
@@ -134,10 +139,10 @@ fn long_simulation(messages: u64) -> Result<f64> {
     }
     let sent = run.journal().servers.sent;
     ensure!(sent >= messages, "only {sent} messages");
-    Ok(status("VmHWM")? as f64 / f64::from(1 << 20))
+    Ok(proc_status_bytes("VmHWM")? as f64 / f64::from(1 << 20))
 }
 
-fn pending_calls() -> Result<f64> {
+fn bytes_per_pending_call() -> Result<f64> {
     let runtime = Builder::new_current_thread()
         .enable_time()
         .build_local(Default::default())?;
@@ -154,20 +159,20 @@ fn pending_calls() -> Result<f64> {
             log: Rc::new(|_| {}),
             ..Seams::simulated(1)
         };
-        let (done, metric) = oneshot::channel();
+        let (result_sender, result_receiver) = oneshot::channel();
         let caller = Caller {
-            done: Some(done).into(),
+            result_sender: Some(result_sender).into(),
         };
         let node = tokio::task::spawn_local(glomers::serve(link, seams, |_| caller));
-        let metric = metric.await.context("the node stopped early")?;
+        let result = result_receiver.await.context("the node stopped early")?;
         node.abort();
-        metric
+        result
     })
 }
 
-/// A node that makes calls that are never answered.
+/// A node whose calls never get a reply. It reports the memory per pending call through `result_sender`.
 struct Caller {
-    done: std::cell::RefCell<Option<oneshot::Sender<Result<f64>>>>,
+    result_sender: std::cell::RefCell<Option<oneshot::Sender<Result<f64>>>>,
 }
 
 #[derive(Deserialize)]
@@ -185,8 +190,8 @@ impl Node for Caller {
     }
 
     async fn background(&self, cx: &Context) {
-        let before = status("VmRSS");
-        for n in 0..PENDING {
+        let rss_before = proc_status_bytes("VmRSS");
+        for n in 0..PENDING_CALLS {
             let caller = cx.clone();
             cx.spawn(async move {
                 let request = json!({"type": "question"});
@@ -195,15 +200,16 @@ impl Node for Caller {
                 caller.log(&format!("unexpected reply: {reply:?}"));
             });
             if n % 1000 == 0 {
-                // Let the output drain, so that its buffers are not counted as memory of the calls.
+                // Let the output drain, so that output buffers do not count toward the memory per call.
                 tokio::task::yield_now().await;
             }
         }
         tokio::time::sleep(Duration::from_millis(1)).await;
-        let bytes = || Ok((status("VmRSS")? - before?) as f64 / f64::from(PENDING));
-        if let Some(done) = self.done.take() {
+        let bytes_per_call =
+            || Ok((proc_status_bytes("VmRSS")? - rss_before?) as f64 / f64::from(PENDING_CALLS));
+        if let Some(result_sender) = self.result_sender.take() {
             // Ignore a send error, which only means that the measurement was aborted.
-            let _ = done.send(bytes());
+            let _ = result_sender.send(bytes_per_call());
         }
     }
 }

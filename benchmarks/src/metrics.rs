@@ -1,4 +1,4 @@
-//! The table of results, and conversions to its units.
+//! The results table, and helpers that compute and format metrics.
 
 use std::time::Duration;
 
@@ -7,9 +7,9 @@ use std::time::Duration;
 pub enum Target {
     /// No target.
     None,
-    /// At least this much.
+    /// The median must be at least this value.
     AtLeast(f64),
-    /// At most this much.
+    /// The median must be at most this value.
     AtMost(f64),
 }
 
@@ -17,12 +17,12 @@ pub enum Target {
 #[derive(Default)]
 pub struct Table {
     has_header: bool,
-    missed: usize,
+    missed_count: usize,
 }
 
 impl Table {
     /// Adds a row with the median, minimum and maximum of the samples, and the target.
-    pub fn row(&mut self, label: &str, unit: &str, samples: &[f64], target: Target) {
+    pub fn add_row(&mut self, label: &str, unit: &str, samples: &[f64], target: Target) {
         if !std::mem::replace(&mut self.has_header, true) {
             println!(
                 "{:<58} {:>12} {:>12} {:>12}  {:<11} target",
@@ -32,12 +32,12 @@ impl Table {
         let mut sorted = samples.to_vec();
         sorted.sort_by(f64::total_cmp);
         let [min, .., max] = sorted[..] else {
-            return self.print(label, unit, sorted[0], None, target);
+            return self.print_row(label, unit, sorted[0], None, target);
         };
-        self.print(label, unit, median(samples), Some((min, max)), target);
+        self.print_row(label, unit, median(samples), Some((min, max)), target);
     }
 
-    fn print(
+    fn print_row(
         &mut self,
         label: &str,
         unit: &str,
@@ -45,32 +45,33 @@ impl Table {
         range: Option<(f64, f64)>,
         target: Target,
     ) {
-        let (met, target) = match target {
+        let (is_met, target) = match target {
             Target::None => (true, String::new()),
-            Target::AtLeast(min) => (value >= min, format!("≥ {}", number(min))),
-            Target::AtMost(max) => (value <= max, format!("≤ {}", number(max))),
+            Target::AtLeast(min) => (value >= min, format!("≥ {}", format_number(min))),
+            Target::AtMost(max) => (value <= max, format!("≤ {}", format_number(max))),
         };
-        let verdict = match (target.is_empty(), met) {
+        let verdict = match (target.is_empty(), is_met) {
             (true, _) => "",
             (false, true) => " met",
             (false, false) => " MISSED",
         };
-        self.missed += usize::from(!met);
-        let (min, max) =
-            range.map_or_else(Default::default, |(min, max)| (number(min), number(max)));
+        self.missed_count += usize::from(!is_met);
+        let (min, max) = range.map_or_else(Default::default, |(min, max)| {
+            (format_number(min), format_number(max))
+        });
         println!(
             "{label:<58} {:>12} {min:>12} {max:>12}  {unit:<11} {target}{verdict}",
-            number(value)
+            format_number(value)
         );
     }
 
     /// Returns whether all targets were met.
-    pub fn all_met(&self) -> bool {
-        self.missed == 0
+    pub fn all_targets_met(&self) -> bool {
+        self.missed_count == 0
     }
 }
 
-/// Returns the median. For an even number of samples, it is the larger of the middle two.
+/// Returns the median. For an even number of samples, returns the larger of the middle two.
 ///
 /// # Panics
 ///
@@ -81,7 +82,7 @@ pub fn median(samples: &[f64]) -> f64 {
     sorted[sorted.len() / 2]
 }
 
-/// Returns a rate per second.
+/// Returns the rate per second of `count` events in `time`.
 pub fn per_second(count: u64, time: Duration) -> f64 {
     count as f64 / time.as_secs_f64()
 }
@@ -93,16 +94,16 @@ pub fn milliseconds(time: Duration) -> f64 {
 
 /// Returns the CPU time of this process so far.
 ///
-/// If one thread does all the work, this approximates the elapsed time on an idle core, even on a busy
-/// machine.
-pub fn processor_time() -> Duration {
+/// If one thread does all the work, CPU time approximates the wall-clock time on an idle machine, regardless of the
+/// actual load.
+pub fn cpu_time() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     Duration::try_from(time).expect("processor time is not negative")
 }
 
 /// Formats a number as an integer with thousands separators if it is at least 1000, and otherwise
 /// with up to two decimals.
-fn number(x: f64) -> String {
+fn format_number(x: f64) -> String {
     if x < 1000.0 {
         let text = format!("{x:.2}");
         return text.trim_end_matches('0').trim_end_matches('.').to_owned();
@@ -132,18 +133,18 @@ mod tests {
             (1000.0, "1,000"),
             (1_234_567.8, "1,234,568"),
         ] {
-            assert_eq!(number(x), text);
+            assert_eq!(format_number(x), text);
         }
     }
 
     #[test]
     fn missed_target_is_counted() {
         let mut table = Table::default();
-        table.row("fast enough", "x", &[1.0, 9.0, 2.0], Target::AtLeast(2.0));
-        table.row("for information", "x", &[1.0], Target::None);
-        assert!(table.all_met());
-        table.row("too slow", "x", &[1.0, 2.0, 9.0], Target::AtLeast(2.1));
-        table.row("small enough", "x", &[1.0], Target::AtMost(1.0));
-        assert!(!table.all_met());
+        table.add_row("fast enough", "x", &[1.0, 9.0, 2.0], Target::AtLeast(2.0));
+        table.add_row("for information", "x", &[1.0], Target::None);
+        assert!(table.all_targets_met());
+        table.add_row("too slow", "x", &[1.0, 2.0, 9.0], Target::AtLeast(2.1));
+        table.add_row("small enough", "x", &[1.0], Target::AtMost(1.0));
+        assert!(!table.all_targets_met());
     }
 }

@@ -7,10 +7,10 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::{build_directory, run};
+use crate::{build_directory, run_command};
 
 /// Returns the path of a file in `nodes/`.
-pub fn source(file: &str) -> PathBuf {
+pub fn source_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("nodes")
         .join(file)
@@ -19,19 +19,22 @@ pub fn source(file: &str) -> PathBuf {
 /// Builds a Go file in `nodes/`, and returns the path of the program.
 pub fn build_go(file: &str) -> Result<PathBuf> {
     let node = build_directory()?.join("go").join(file).with_extension("");
-    run(Command::new("go")
-        .args(["build", "-o"])
-        .args([&node, &source(file)]))
+    run_command(
+        Command::new("go")
+            .args(["build", "-o"])
+            .args([&node, &source_path(file)]),
+    )
     .context("this benchmark needs Go")?;
     Ok(node)
 }
 
 /// Returns the path of the actual Python interpreter. The `python3` on the `PATH` may be a wrapper
-/// script that takes longer to start than the test takes to simulate.
+/// script whose startup takes longer than the whole simulated test.
 pub fn find_python() -> Result<PathBuf> {
-    let path =
-        run(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]))
-            .context("this benchmark needs Python")?;
+    let path = run_command(
+        Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]),
+    )
+    .context("this benchmark needs Python")?;
     Ok(String::from_utf8(path)?.into())
 }
 
@@ -43,21 +46,25 @@ pub fn build_at_commit(solution: &str, commit: &str) -> Result<Option<PathBuf>> 
         git.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
         git
     };
-    if run(git().args(["cat-file", "-e", &format!("{commit}^{{commit}}")])).is_err() {
+    if run_command(git().args(["cat-file", "-e", &format!("{commit}^{{commit}}")])).is_err() {
         return Ok(None);
     }
     let directory = build_directory()?.with_file_name(commit);
     fs::create_dir_all(&directory).with_context(|| format!("creating {}", directory.display()))?;
-    // The extracted files have the commit's timestamp, so Cargo builds them only once.
+    // The extracted files have the commit's timestamp, so Cargo does not rebuild them on later runs.
     let archive = directory.join("sources.tar");
-    run(git().args(["archive", commit, "--output"]).arg(&archive))?;
-    run(Command::new("tar")
-        .arg("-xf")
-        .arg(&archive)
-        .current_dir(&directory))?;
-    run(Command::new("cargo")
-        .args(["build", "--release", "--locked", "--target-dir", "target"])
-        .args(["-p", solution])
-        .current_dir(&directory))?;
+    run_command(git().args(["archive", commit, "--output"]).arg(&archive))?;
+    run_command(
+        Command::new("tar")
+            .arg("-xf")
+            .arg(&archive)
+            .current_dir(&directory),
+    )?;
+    run_command(
+        Command::new("cargo")
+            .args(["build", "--release", "--locked", "--target-dir", "target"])
+            .args(["-p", solution])
+            .current_dir(&directory),
+    )?;
     Ok(Some(directory.join("target/release").join(solution)))
 }

@@ -1,4 +1,4 @@
-//! Compares the msgs/op of broadcast on real processes and in simulation.
+//! Compares the broadcast solution's messages per operation on real processes and in simulation.
 
 use anyhow::{Result, ensure};
 use broadcast::Variant;
@@ -10,10 +10,10 @@ use eddy::workload::Broadcast;
 use glomers::Context;
 
 use crate::metrics::{Table, Target};
-use crate::program;
+use crate::program_path;
 
-/// Measures two broadcast strategies and adds their rows to the table. The message count of the
-/// strategy `rounds` depends on timing, and that of `tree` does not.
+/// Measures two broadcast strategies and adds the results to the table. The message count depends on timing with the
+/// `rounds` strategy, but not with the `tree` strategy.
 ///
 /// # Errors
 ///
@@ -22,19 +22,21 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     for (name, variant) in [("tree", Variant::Tree), ("rounds", Variant::Rounds)] {
         let mut differences = Vec::new();
         for seed in 0..u64::from(rounds) {
-            let real = test(seed).command(program("broadcast")?, ["--strategy", name]);
-            let simulated = test(seed).simulated(move |cx: &Context| variant.node(cx));
-            let ratio = messages_per_op(real)? / messages_per_op(simulated)?;
+            let real_time_test =
+                broadcast_test(seed).command(program_path("broadcast")?, ["--strategy", name]);
+            let simulated_test =
+                broadcast_test(seed).simulated(move |cx: &Context| variant.node(cx));
+            let ratio = messages_per_op(real_time_test)? / messages_per_op(simulated_test)?;
             differences.push(100.0 * (ratio - 1.0).abs());
         }
         let title = format!("broadcast {name}: msgs/op, real time against simulation");
-        table.row(&title, "% off", &differences, Target::AtMost(10.0));
+        table.add_row(&title, "% off", &differences, Target::AtMost(10.0));
     }
     Ok(())
 }
 
 /// Returns a test with a network latency so high that scheduling delays make little difference.
-fn test(seed: u64) -> Test {
+fn broadcast_test(seed: u64) -> Test {
     Test::new(Broadcast)
         .seed(seed)
         .node_count(5)

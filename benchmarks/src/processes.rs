@@ -1,5 +1,4 @@
-//! Measures Eddy on real processes: its throughput, and the time that a run takes beyond its time
-//! limit.
+//! Measures Eddy on real processes: its throughput, and how far a run exceeds its time limit.
 
 use std::fs::File;
 use std::process::{Command, Stdio};
@@ -13,7 +12,7 @@ use eddy::seed::Seed;
 use eddy::workload::{AnyWorkload, Broadcast, Echo, Settings, Topology};
 
 use crate::metrics::{Table, Target, per_second};
-use crate::program;
+use crate::program_path;
 
 /// The time limit of a run.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
@@ -25,56 +24,59 @@ const FLOOD_NODES: usize = 25;
 const SATURATING_RATE: f64 = 1e6;
 
 /// The maximum number of message events that a run records.
-const RECORDED_EVENTS: usize = 1_000_000;
+const MAX_RECORDED_EVENTS: usize = 1_000_000;
 
 /// Maelstrom's throughput with five echo nodes on two cores, in operations per second.
 const MAELSTROM_ECHO_RATE: f64 = 1900.0;
 
-/// Measures processes and adds their rows to the table.
+/// Measures throughput and overhead, and adds the results to the table.
 ///
 /// # Errors
 ///
 /// Returns an error if a program is missing or a run fails.
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
-    let (mut echoes, mut floods, mut overheads) = ([vec![], vec![]], [vec![], vec![]], vec![]);
+    let (mut echo_rates, mut flood_rates, mut overheads) =
+        ([vec![], vec![]], [vec![], vec![]], vec![]);
     for round in 0..rounds {
-        for (variant, messages) in [Messages::Dropped, Messages::Logged]
+        for (index, logging) in [MessageLogging::Disabled, MessageLogging::Enabled]
             .into_iter()
             .enumerate()
         {
-            let outcome = saturate(Arc::new(Echo), "echo", 5, round, messages)?;
-            echoes[variant].push(per_second(outcome.operations() as u64, TIME_LIMIT));
-            let outcome = saturate(Arc::new(Broadcast), "flood", FLOOD_NODES, round, messages)?;
-            floods[variant].push(throughput(&outcome)?);
+            let outcome = run_at_saturation(Arc::new(Echo), "echo", 5, round, logging)?;
+            echo_rates[index].push(per_second(outcome.operations() as u64, TIME_LIMIT));
+            let outcome =
+                run_at_saturation(Arc::new(Broadcast), "flood", FLOOD_NODES, round, logging)?;
+            flood_rates[index].push(messages_per_second(&outcome)?);
         }
-        overheads.push(overhead()?);
+        overheads.push(overhead_secs()?);
     }
-    let ([echoes, logged_echoes], [floods, logged_floods]) = (echoes, floods);
-    table.row(
+    let ([echo_rates, logged_echo_rates], [flood_rates, logged_flood_rates]) =
+        (echo_rates, flood_rates);
+    table.add_row(
         "eddy's runner on processes, echo at saturation (5 nodes, 10n)",
         "op/s",
-        &echoes,
+        &echo_rates,
         Target::AtLeast(10.0 * MAELSTROM_ECHO_RATE),
     );
-    table.row(
+    table.add_row(
         "  with messages.jsonl, as eddy test writes it",
         "op/s",
-        &logged_echoes,
+        &logged_echo_rates,
         Target::AtLeast(10.0 * MAELSTROM_ECHO_RATE),
     );
-    table.row(
+    table.add_row(
         "eddy's runner on processes, flood, total topology (25 nodes)",
         "messages/s",
-        &floods,
+        &flood_rates,
         Target::AtLeast(30_000.0),
     );
-    table.row(
+    table.add_row(
         "  with messages.jsonl",
         "messages/s",
-        &logged_floods,
+        &logged_flood_rates,
         Target::AtLeast(30_000.0),
     );
-    table.row(
+    table.add_row(
         "eddy test: time beyond the time limit",
         "s",
         &overheads,
@@ -85,41 +87,41 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
 
 /// Whether a run writes a message log.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Messages {
+enum MessageLogging {
     /// The messages are only counted.
-    Dropped,
+    Disabled,
     /// The messages are written to a log during the run.
-    Logged,
+    Enabled,
 }
 
 /// Runs a workload at a rate above the capacity of the nodes, without a report or a checker.
-fn saturate(
+fn run_at_saturation(
     workload: AnyWorkload,
     node: &str,
-    count: usize,
+    node_count: usize,
     seed: u32,
-    messages: Messages,
+    logging: MessageLogging,
 ) -> Result<Outcome> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
-    let nodes: Vec<String> = (0..count).map(|node| format!("n{node}")).collect();
-    let command = internal::Command::new(&program(node)?, Vec::new())?;
+    let nodes: Vec<String> = (0..node_count).map(|node| format!("n{node}")).collect();
+    let command = internal::Command::new(&program_path(node)?, Vec::new())?;
     let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
     let mut settings = Settings {
         rate: SATURATING_RATE,
-        concurrency: 10 * count,
+        concurrency: 10 * node_count,
         time_limit: TIME_LIMIT,
         ..Settings::new(&*workload, nodes)
     };
     settings.options.set("topology", Topology::Total);
-    let log = match messages {
-        Messages::Dropped => None,
-        Messages::Logged => {
+    let log = match logging {
+        MessageLogging::Disabled => None,
+        MessageLogging::Enabled => {
             let file = File::create(directory.path().join("messages.jsonl"))?;
             Some(MessageLog::new(file))
         }
     };
     let plan = Plan {
-        recording: Recording::First(RECORDED_EVENTS),
+        recording: Recording::First(MAX_RECORDED_EVENTS),
         message_log: log,
         ..Plan::new(workload.clone(), settings, Seed(u64::from(seed)))
     };
@@ -130,13 +132,13 @@ fn saturate(
     Ok(outcome)
 }
 
-/// Returns the rate of messages between nodes, per second, starting at the first such message.
+/// Returns the number of node-to-node messages per second, measured from the first such message.
 /// Messages after the time limit do not count, because the nodes are then only draining their
 /// backlog.
-fn throughput(outcome: &Outcome) -> Result<f64> {
-    let between_nodes =
+fn messages_per_second(outcome: &Outcome) -> Result<f64> {
+    let is_between_nodes =
         |event: &&Event| event.message.src.index().max(event.message.dest.index()) < FLOOD_NODES;
-    let mut events = outcome.journal.events().iter().filter(between_nodes);
+    let mut events = outcome.journal.events().iter().filter(is_between_nodes);
     let first = events
         .next()
         .context("there are no messages between nodes")?;
@@ -150,10 +152,10 @@ fn throughput(outcome: &Outcome) -> Result<f64> {
 }
 
 /// Returns the number of seconds by which `eddy test` exceeds its time limit, from start to exit.
-fn overhead() -> Result<f64> {
+fn overhead_secs() -> Result<f64> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
-    let begin = Instant::now();
-    let status = Command::new(program("eddy")?)
+    let start = Instant::now();
+    let status = Command::new(program_path("eddy")?)
         .args([
             "test",
             "-w",
@@ -164,13 +166,13 @@ fn overhead() -> Result<f64> {
             "1",
         ])
         .args(["--rate", "100", "--bin"])
-        .arg(program("echo")?)
+        .arg(program_path("echo")?)
         .current_dir(directory.path())
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .status()
         .context("starting eddy")?;
-    let time = begin.elapsed();
+    let time = start.elapsed();
     ensure!(status.success(), "eddy test ended with {status}");
     Ok(time.as_secs_f64() - 1.0)
 }

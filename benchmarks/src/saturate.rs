@@ -15,8 +15,8 @@ use eddy::seed::{ChaCha8Rng, Seed};
 use eddy::workload::{AnyWorkload, Client, Kafka, LinKv, Phases, Rules, Settings, Workload};
 use rand::RngExt;
 
-use crate::metrics::{median, processor_time};
-use crate::program;
+use crate::metrics::{cpu_time, median};
+use crate::program_path;
 
 /// The time limit of a run.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
@@ -27,16 +27,16 @@ const SATURATING_RATE: f64 = 1e6;
 /// The number of keys that the lin-kv clients use.
 const KEYS: u64 = 100;
 
-/// Measures the named programs, or both if `names` is empty, and prints a table for each. Each
-/// client waits for a response before it sends its next request.
+/// Measures the named programs, or both if `names` is empty, and prints a table for each. Clients run in a closed loop:
+/// each waits for a response before sending its next request.
 ///
 /// # Errors
 ///
 /// Returns an error if a name is unknown, a program is missing, or a run fails.
 pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
     let programs: [(&str, usize, AnyWorkload); 2] = [
-        ("lin-kv", 5, Arc::new(Saturated(Arc::new(LinKv)))),
-        ("kafka", 3, Arc::new(Saturated(Arc::new(Kafka)))),
+        ("lin-kv", 5, Arc::new(MainPhaseOnly(Arc::new(LinKv)))),
+        ("kafka", 3, Arc::new(MainPhaseOnly(Arc::new(Kafka)))),
     ];
     for name in names {
         ensure!(
@@ -44,17 +44,18 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
             "there is no program {name} to saturate"
         );
     }
-    for (name, nodes, workload) in programs {
+    for (name, node_count, workload) in programs {
         if !names.is_empty() && names.iter().all(|selected| selected != name) {
             continue;
         }
-        println!("{name}, {nodes} nodes");
+        println!("{name}, {node_count} nodes");
         println!(
             "| clients | operations/s | p50 | p99 | nodes, cores | eddy, cores | other programs, cores | disk busy | syncs per operation |"
         );
         println!("|---|---|---|---|---|---|---|---|---|");
         for &clients in clients {
-            let runs = (0..rounds).map(|round| run(&workload, name, nodes, clients, round));
+            let runs =
+                (0..rounds).map(|round| measure_run(&workload, name, node_count, clients, round));
             let runs: Vec<Metrics> = runs.collect::<Result<_>>()?;
             let median_of =
                 |metric: fn(&Metrics) -> f64| median(&runs.iter().map(metric).collect::<Vec<_>>());
@@ -66,7 +67,7 @@ pub fn measure(names: &[String], clients: &[usize], rounds: u32) -> Result<()> {
                 median_of(|run| run.node_cores),
                 median_of(|run| run.harness_cores),
                 median_of(|run| run.other_cores),
-                median_of(|run| run.disk_busy * 100.0),
+                median_of(|run| run.disk_utilization * 100.0),
                 median_of(|run| run.syncs_per_operation),
             );
         }
@@ -87,21 +88,21 @@ struct Metrics {
     /// The average number of cores used by all other programs on this machine.
     other_cores: f64,
     /// The fraction of the time for which the busiest disk was serving requests from any program.
-    disk_busy: f64,
-    /// Cache flushes of that disk per operation.
+    disk_utilization: f64,
+    /// The number of cache flushes per operation on the busiest disk.
     syncs_per_operation: f64,
 }
 
-fn run(
+fn measure_run(
     workload: &AnyWorkload,
     node: &str,
-    count: usize,
+    node_count: usize,
     clients: usize,
     seed: u32,
 ) -> Result<Metrics> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
-    let nodes: Vec<String> = (0..count).map(|node| format!("n{node}")).collect();
-    let command = internal::Command::new(&program(node)?, Vec::new())?;
+    let nodes: Vec<String> = (0..node_count).map(|node| format!("n{node}")).collect();
+    let command = internal::Command::new(&program_path(node)?, Vec::new())?;
     let mut host = ProcessHost::new(command, &nodes, &directory.path().join("node-logs"))?;
     let settings = Settings {
         rate: SATURATING_RATE,
@@ -110,21 +111,24 @@ fn run(
         ..Settings::new(&**workload, nodes)
     };
     let plan = Plan::new(workload.clone(), settings, Seed(u64::from(seed)));
-    let before = Usage::now()?;
+    let before = UsageSnapshot::now()?;
     let outcome: Outcome = internal::run(plan, &mut host, &mut NoopObserver);
     drop(host);
     if let Some(failure) = &outcome.failure {
         bail!("{node} failed: {failure:#}");
     }
-    let after = Usage::now()?;
-    let elapsed = (after.time - before.time).as_secs_f64();
-    let cores = |counter: fn(&Usage) -> Duration| {
-        (counter(&after) - counter(&before)).as_secs_f64() / elapsed
+    let after = UsageSnapshot::now()?;
+    let elapsed_secs = (after.time - before.time).as_secs_f64();
+    let average_cores = |counter: fn(&UsageSnapshot) -> Duration| {
+        (counter(&after) - counter(&before)).as_secs_f64() / elapsed_secs
     };
-    let (harness_cores, node_cores) = (cores(|usage| usage.own), cores(|usage| usage.children));
-    let disk = busiest(&before.disks, &after.disks);
+    let (harness_cores, node_cores) = (
+        average_cores(|usage| usage.harness_cpu),
+        average_cores(|usage| usage.children_cpu),
+    );
+    let disk = busiest_disk_delta(&before.disks, &after.disks);
     let latencies = outcome.history.ok_latencies(None);
-    let milliseconds = |quantile| -> Result<f64> {
+    let latency_ms = |quantile| -> Result<f64> {
         let latency = latencies
             .quantile(quantile)
             .context("no operation was ok")?;
@@ -133,102 +137,105 @@ fn run(
     let operations = latencies.len() as f64;
     Ok(Metrics {
         rate: operations / TIME_LIMIT.as_secs_f64(),
-        p50_ms: milliseconds(0.5)?,
-        p99_ms: milliseconds(0.99)?,
+        p50_ms: latency_ms(0.5)?,
+        p99_ms: latency_ms(0.99)?,
         node_cores,
         harness_cores,
-        other_cores: (cores(|usage| usage.machine) - harness_cores - node_cores).max(0.0),
-        disk_busy: disk.busy_ms as f64 / 1000.0 / elapsed,
+        other_cores: (average_cores(|usage| usage.total_cpu) - harness_cores - node_cores).max(0.0),
+        disk_utilization: disk.busy_ms as f64 / 1000.0 / elapsed_secs,
         syncs_per_operation: disk.syncs as f64 / operations,
     })
 }
 
 /// A snapshot of the CPU and disk counters.
-struct Usage {
+struct UsageSnapshot {
     time: Instant,
     /// The CPU time of this process.
-    own: Duration,
+    harness_cpu: Duration,
     /// The CPU time of the child processes that have exited.
-    children: Duration,
+    children_cpu: Duration,
     /// The CPU time of all processes.
-    machine: Duration,
-    disks: Vec<Disk>,
+    total_cpu: Duration,
+    disks: Vec<DiskCounters>,
 }
 
-impl Usage {
+impl UsageSnapshot {
     fn now() -> Result<Self> {
         Ok(Self {
             time: Instant::now(),
-            own: processor_time(),
-            children: children_time()?,
-            machine: machine_time()?,
-            disks: disks()?,
+            harness_cpu: cpu_time(),
+            children_cpu: children_cpu_time()?,
+            total_cpu: total_cpu_time()?,
+            disks: read_disk_counters()?,
         })
     }
 }
 
-fn children_time() -> Result<Duration> {
+fn children_cpu_time() -> Result<Duration> {
     let stat = fs::read_to_string("/proc/self/stat").context("/proc/self/stat")?;
     // Skip past the program name, which is in parentheses and may contain spaces.
     let (_, fields) = stat.rsplit_once(')').context("/proc/self/stat: no name")?;
     let fields = fields.split_whitespace().skip(13).take(2);
-    duration(fields)
+    sum_ticks(fields)
 }
 
-fn machine_time() -> Result<Duration> {
+fn total_cpu_time() -> Result<Duration> {
     let stat = fs::read_to_string("/proc/stat").context("/proc/stat")?;
     let line = stat.lines().next().context("/proc/stat is empty")?;
     // The fields after the label are user, nice, system, idle, iowait, irq and softirq.
-    let busy = |field: &(usize, &str)| matches!(field.0, 1..=3 | 6 | 7);
-    let fields = line.split_whitespace().enumerate().filter(busy);
-    duration(fields.map(|(_, field)| field))
+    let is_busy_time = |field: &(usize, &str)| matches!(field.0, 1..=3 | 6 | 7);
+    let fields = line.split_whitespace().enumerate().filter(is_busy_time);
+    sum_ticks(fields.map(|(_, field)| field))
 }
 
-/// Sums numbers of clock ticks, and converts them to a duration.
-fn duration<'a>(fields: impl Iterator<Item = &'a str>) -> Result<Duration> {
+/// Sums fields that count clock ticks, and converts the total to a duration.
+fn sum_ticks<'a>(fields: impl Iterator<Item = &'a str>) -> Result<Duration> {
     let ticks: u64 = fields
         .map(|field| field.parse::<u64>())
         .sum::<Result<_, _>>()?;
-    let per_second = rustix::param::clock_ticks_per_second();
-    Ok(Duration::from_secs_f64(ticks as f64 / per_second as f64))
+    let ticks_per_second = rustix::param::clock_ticks_per_second();
+    Ok(Duration::from_secs_f64(
+        ticks as f64 / ticks_per_second as f64,
+    ))
 }
 
 /// The counters of a disk.
 #[derive(Clone, Copy, Default)]
-struct Disk {
+struct DiskCounters {
     busy_ms: u64,
     syncs: u64,
 }
 
 /// Returns the counters of all disks, in the order in which Linux lists them.
-fn disks() -> Result<Vec<Disk>> {
+fn read_disk_counters() -> Result<Vec<DiskCounters>> {
     let stats = fs::read_to_string("/proc/diskstats").context("/proc/diskstats")?;
-    let disk = |line: &str| {
+    let parse_counters = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let field = |i: usize| fields.get(i).and_then(|field| field.parse().ok());
-        Disk {
+        DiskCounters {
             busy_ms: field(12).unwrap_or(0),
             syncs: field(18).unwrap_or(0),
         }
     };
-    Ok(stats.lines().map(disk).collect())
+    Ok(stats.lines().map(parse_counters).collect())
 }
 
 /// Returns the increase in the counters of the busiest disk.
-fn busiest(before: &[Disk], after: &[Disk]) -> Disk {
-    let increases = before.iter().zip(after).map(|(before, after)| Disk {
-        busy_ms: after.busy_ms.saturating_sub(before.busy_ms),
-        syncs: after.syncs.saturating_sub(before.syncs),
-    });
-    increases
-        .max_by_key(|disk| disk.busy_ms)
-        .unwrap_or_default()
+fn busiest_disk_delta(before: &[DiskCounters], after: &[DiskCounters]) -> DiskCounters {
+    let deltas = before
+        .iter()
+        .zip(after)
+        .map(|(before, after)| DiskCounters {
+            busy_ms: after.busy_ms.saturating_sub(before.busy_ms),
+            syncs: after.syncs.saturating_sub(before.syncs),
+        });
+    deltas.max_by_key(|disk| disk.busy_ms).unwrap_or_default()
 }
 
 /// A wrapper that runs only the main phase of a workload, and accepts any number of clients.
-struct Saturated(AnyWorkload);
+struct MainPhaseOnly(AnyWorkload);
 
-impl Workload for Saturated {
+impl Workload for MainPhaseOnly {
     fn name(&self) -> &str {
         self.0.name()
     }
@@ -276,9 +283,10 @@ impl Workload for Saturated {
 /// Generates a read or a write of a random key, with equal probability.
 fn random_operation(rng: &mut ChaCha8Rng) -> Invocation {
     let key = Value::from(rng.random_range(0..KEYS));
-    let (f, value) = match rng.random_bool(0.5) {
-        true => ("read", Value::Nil),
-        false => ("write", Value::from(rng.random_range(0..5_u64))),
+    let (f, value) = if rng.random_bool(0.5) {
+        ("read", Value::Nil)
+    } else {
+        ("write", Value::from(rng.random_range(0..5_u64)))
     };
     Invocation::new(f, Value::Vector([key, value].into()))
 }

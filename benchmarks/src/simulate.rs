@@ -9,15 +9,15 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use crate::metrics::{Table, Target, median};
-use crate::{nodes, program};
+use crate::{nodes, program_path};
 
-/// The options of the Gossip Glomers challenges.
+/// The `eddy test` options for Gossip Glomers challenges 3c and 3d.
 const CHALLENGE_3C: &str =
     "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
 const CHALLENGE_3D: &str = "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100";
 
-/// Five Raft nodes with partitions, at six times Maelstrom's default rate.
-const RAFT: &str =
+/// The options for five Raft nodes with partitions, at six times Maelstrom's default rate.
+const RAFT_OPTIONS: &str =
     "-w lin-kv --node-count 5 --concurrency 2n --time-limit 20 --rate 30 --nemesis partition";
 
 const REPLAYS: usize = 20;
@@ -27,7 +27,7 @@ const REPLAYS: usize = 20;
 struct Test<'a> {
     node: &'a Path,
     options: &'a str,
-    /// The arguments of the node.
+    /// The node's command-line arguments.
     arguments: &'a [&'a str],
 }
 
@@ -38,7 +38,7 @@ struct Run {
     directory: tempfile::TempDir,
 }
 
-/// Measures simulated programs and adds their rows to the table.
+/// Measures the speed and accuracy of simulation, and adds the results to the table.
 ///
 /// # Errors
 ///
@@ -46,7 +46,7 @@ struct Run {
 pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     let go = nodes::build_go("broadcast.go")?;
     let python = nodes::find_python()?;
-    let script = nodes::source("broadcast.py");
+    let script = nodes::source_path("broadcast.py");
     let go_3c = Test {
         node: &go,
         options: CHALLENGE_3C,
@@ -63,16 +63,16 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         ..go_3c
     };
 
-    let raft_script = nodes::source("raft.py");
+    let raft_script = nodes::source_path("raft.py");
     let python_raft = Test {
         node: &python,
-        options: RAFT,
+        options: RAFT_OPTIONS,
         arguments: &[&raft_script.to_string_lossy()],
     };
 
     compare_speed(table, "3c, Go", go_3c, rounds, 100.0)?;
-    let (real, simulated) = compare_speed(table, "3d, Go", go_3d, rounds, 10.0)?;
-    compare_metrics(table, &real, &simulated)?;
+    let (real_time, simulated) = compare_speed(table, "3d, Go", go_3d, rounds, 10.0)?;
+    compare_metrics(table, &real_time, &simulated)?;
     compare_speed(table, "3c, Python", python_3c, rounds, 20.0)?;
     compare_speed(
         table,
@@ -82,16 +82,26 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         10.0,
     )?;
 
-    let seeds = go_3c.run("--simulate --seeds 100")?.seconds;
-    table.row("100 seeds of 3c, Go", "s", &[seeds], Target::AtMost(15.0));
-    let suites = run_eddy(&["suite", "broadcast", "--bench", "simulated"])?.seconds;
-    table.row("all broadcast suites", "s", &[suites], Target::AtMost(10.0));
+    let hundred_seeds_secs = go_3c.run("--simulate --seeds 100")?.seconds;
+    table.add_row(
+        "100 seeds of 3c, Go",
+        "s",
+        &[hundred_seeds_secs],
+        Target::AtMost(15.0),
+    );
+    let all_suites_secs = run_eddy(&["suite", "broadcast", "--bench", "simulated"])?.seconds;
+    table.add_row(
+        "all broadcast suites",
+        "s",
+        &[all_suites_secs],
+        Target::AtMost(10.0),
+    );
 
     for (name, test) in [("Go", go_3c), ("Python", python_3c)] {
-        table.row(
+        table.add_row(
             &format!("identical replays of 3c with all cores busy, {name}"),
             "runs",
-            &[with_busy_cores(|| identical_replays(test))? as f64],
+            &[with_busy_cores(|| count_identical_replays(test))? as f64],
             Target::AtLeast(REPLAYS as f64),
         );
     }
@@ -104,36 +114,39 @@ fn compare_speed(
     name: &str,
     test: Test<'_>,
     rounds: u32,
-    target: f64,
+    min_speedup: f64,
 ) -> Result<(Run, Run)> {
     // Run only once in real time, because the time limit determines how long such a run takes.
-    let real = test.run("--seed 1")?;
+    let real_time = test.run("--seed 1")?;
     let mut runs = (0..rounds)
         .map(|_| test.run("--simulate --seed 1"))
         .collect::<Result<Vec<Run>>>()?;
     let seconds: Vec<f64> = runs.iter().map(|run| run.seconds).collect();
-    let speedups: Vec<f64> = seconds.iter().map(|time| real.seconds / time).collect();
+    let speedups: Vec<f64> = seconds
+        .iter()
+        .map(|time| real_time.seconds / time)
+        .collect();
     let label = format!(
         "{name}: {:.2} s simulated, {:.1} s in real time",
         median(&seconds),
-        real.seconds
+        real_time.seconds
     );
-    table.row(&label, "× faster", &speedups, Target::AtLeast(target));
-    Ok((real, runs.swap_remove(0)))
+    table.add_row(&label, "× faster", &speedups, Target::AtLeast(min_speedup));
+    Ok((real_time, runs.swap_remove(0)))
 }
 
-fn compare_metrics(table: &mut Table, real: &Run, simulated: &Run) -> Result<()> {
-    let real_and_simulated = |name: &str| anyhow::Ok([real.metric(name)?, simulated.metric(name)?]);
-    let [expected, actual] = real_and_simulated("msgs/op")?;
-    table.row(
+fn compare_metrics(table: &mut Table, real_time: &Run, simulated: &Run) -> Result<()> {
+    let metric_pair = |name: &str| anyhow::Ok([real_time.metric(name)?, simulated.metric(name)?]);
+    let [expected, actual] = metric_pair("msgs/op")?;
+    table.add_row(
         &format!("  msgs/op: {actual:.2} simulated, {expected:.2} in real time"),
         "% apart",
         &[100.0 * (actual / expected - 1.0).abs()],
         Target::AtMost(5.0),
     );
     for name in ["median", "max"] {
-        let [expected, actual] = real_and_simulated(&format!("{name} ms"))?;
-        table.row(
+        let [expected, actual] = metric_pair(&format!("{name} ms"))?;
+        table.add_row(
             &format!("  {name} stable latency: {actual} simulated, {expected} in real time"),
             "ms apart",
             &[(actual - expected).abs()],
@@ -144,15 +157,15 @@ fn compare_metrics(table: &mut Table, real: &Run, simulated: &Run) -> Result<()>
 }
 
 /// Returns the number of replays that have the same messages as the first run.
-fn identical_replays(test: Test<'_>) -> Result<usize> {
-    let messages = || {
+fn count_identical_replays(test: Test<'_>) -> Result<usize> {
+    let record_messages = || {
         let run = test.run("--simulate --seed 1")?;
         std::fs::read(run.directory.path().join("store/latest/messages.jsonl"))
             .context("reading the messages of a run")
     };
-    let first = messages()?;
+    let first = record_messages()?;
     (0..REPLAYS)
-        .map(|_| Ok(usize::from(messages()? == first)))
+        .map(|_| Ok(usize::from(record_messages()? == first)))
         .sum()
 }
 
@@ -173,10 +186,10 @@ fn with_busy_cores<T>(work: impl FnOnce() -> T) -> T {
 }
 
 impl Test<'_> {
-    fn run(self, more_options: &str) -> Result<Run> {
+    fn run(self, extra_options: &str) -> Result<Run> {
         let node = self.node.to_string_lossy();
         let mut argv = vec!["test", "--json", "--bin", &node];
-        argv.extend(self.options.split(' ').chain(more_options.split(' ')));
+        argv.extend(self.options.split(' ').chain(extra_options.split(' ')));
         argv.push("--");
         argv.extend(self.arguments);
         run_eddy(&argv)
@@ -194,13 +207,13 @@ impl Run {
 
 fn run_eddy(argv: &[&str]) -> Result<Run> {
     let directory = tempfile::tempdir().context("creating a temporary directory")?;
-    let begin = Instant::now();
-    let output = Command::new(program("eddy")?)
+    let start = Instant::now();
+    let output = Command::new(program_path("eddy")?)
         .args(argv)
         .current_dir(directory.path())
         .output()
         .context("starting eddy")?;
-    let seconds = begin.elapsed().as_secs_f64();
+    let seconds = start.elapsed().as_secs_f64();
     ensure!(
         output.status.success(),
         "eddy {} ended with {}: {}",

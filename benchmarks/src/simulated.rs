@@ -13,18 +13,18 @@ use eddy::workload::{self, Topology};
 use glomers::Context;
 use tokio::time::sleep;
 
-use crate::metrics::{Table, Target, median, per_second, processor_time};
+use crate::metrics::{Table, Target, cpu_time, median, per_second};
 
-/// The sizes of the clusters in which the cost of one message is measured.
-const SIZES: [usize; 4] = [25, 400, 1000, 4000];
+/// The cluster sizes at which the cost per message is measured.
+const CLUSTER_SIZES: [usize; 4] = [25, 400, 1000, 4000];
 
-/// The total number of messages that each of these clusters sends in a run.
-const MESSAGES: u32 = 600_000;
+/// The total number of messages per run, which is the same for all cluster sizes.
+const MESSAGES_PER_RUN: u32 = 600_000;
 
-/// The maximum acceptable ratio between the cost of a message in a larger cluster and in the smallest.
-const MAX_GROWTH: f64 = 1.3;
+/// The maximum acceptable cost per message in any cluster, relative to the smallest cluster.
+const MAX_COST_RATIO: f64 = 1.3;
 
-/// Measures simulations and adds their rows to the table.
+/// Measures the speed of in-process simulation, and adds the results to the table.
 ///
 /// # Errors
 ///
@@ -39,37 +39,37 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
         .rate(100.0)
         .time_limit(secs(30));
     for round in 0..rounds {
-        let (run, time) = simulate(round, heavy_load.clone())?;
+        let (run, time) = simulate_flood(round, heavy_load.clone())?;
         rates.push(per_second(run.journal().servers.sent, time));
-        let (run, time) = simulate(round, official_load.clone())?;
+        let (run, time) = simulate_flood(round, official_load.clone())?;
         times.push(time.as_secs_f64());
         ratios.push(run.virtual_time().as_secs_f64() / time.as_secs_f64());
     }
-    table.row(
+    table.add_row(
         "simulation, 25 nodes, flood, total topology",
         "messages/s",
         &rates,
         Target::AtLeast(100_000.0),
     );
-    table.row(
+    table.add_row(
         "simulation, 3d for 30 s (25 nodes, flood on the grid)",
         "s",
         &times,
         Target::AtMost(1.0),
     );
-    table.row(
+    table.add_row(
         "  virtual time relative to real time",
         "×",
         &ratios,
         Target::None,
     );
-    let mut smallest = None;
-    for size in SIZES {
-        let costs = (0..rounds).map(|round| message_cost(round, size));
+    let mut baseline_cost = None;
+    for size in CLUSTER_SIZES {
+        let costs = (0..rounds).map(|round| cost_per_message_us(round, size));
         let costs: Vec<f64> = costs.collect::<Result<_>>()?;
-        let smallest = *smallest.get_or_insert_with(|| median(&costs));
-        let target = Target::AtMost(MAX_GROWTH * smallest);
-        table.row(
+        let baseline_cost = *baseline_cost.get_or_insert_with(|| median(&costs));
+        let target = Target::AtMost(MAX_COST_RATIO * baseline_cost);
+        table.add_row(
             &format!("a message among {size} nodes"),
             "µs",
             &costs,
@@ -81,40 +81,40 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
 
 /// Returns the CPU time per message in a cluster of this size, in microseconds, excluding node
 /// startup. Every node sends identical messages to its successor.
-fn message_cost(seed: u32, size: usize) -> Result<f64> {
+fn cost_per_message_us(seed: u32, size: usize) -> Result<f64> {
     let (warmup, duration) = (secs(2), secs(20));
     let chatter = Chatter {
-        interval: duration * size as u32 / MESSAGES,
+        interval: duration * size as u32 / MESSAGES_PER_RUN,
         receivers: 1,
     };
-    let begin = Rc::new(Cell::new(None));
-    let begin_for_script = begin.clone();
+    let start = Rc::new(Cell::new(None));
+    let start_for_script = start.clone();
     let run = Simulation::new(u64::from(seed))
         .nodes(size, move |_: &Context| chatter)
         .latency(Latency::constant(ms(100)))
         .script(move |_| async move {
             sleep(warmup).await;
-            begin_for_script.set(Some(processor_time()));
+            start_for_script.set(Some(cpu_time()));
         })
         .run(Load::of(workload::Echo).rate(1.0).time_limit(duration));
-    let end = processor_time();
+    let end = cpu_time();
     if let Some(failure) = run.failure() {
         bail!("the simulation failed: {failure:#}");
     }
-    let begin = begin.get().context("the simulation ended too early")?;
+    let start = start.get().context("the simulation ended too early")?;
     let measured_fraction = (run.virtual_time() - warmup).div_duration_f64(run.virtual_time());
     let messages = run.journal().all().sent as f64 * measured_fraction;
-    Ok((end - begin).as_secs_f64() * 1e6 / messages)
+    Ok((end - start).as_secs_f64() * 1e6 / messages)
 }
 
 /// Runs and checks a simulation. Returns the run and its total CPU time.
-fn simulate(seed: u32, load: Load) -> Result<(Run, Duration)> {
-    let begin = processor_time();
+fn simulate_flood(seed: u32, load: Load) -> Result<(Run, Duration)> {
+    let start = cpu_time();
     let run = Simulation::new(u64::from(seed))
         .nodes(25, |_: &Context| Flood::default())
         .latency(Latency::constant(ms(100)))
         .run(load);
-    let time = processor_time() - begin;
+    let time = cpu_time() - start;
     if let Some(failure) = run.failure() {
         bail!("the simulation failed: {failure:#}");
     }

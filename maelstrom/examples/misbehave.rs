@@ -12,7 +12,7 @@ use std::io::{BufRead, Write};
 
 use serde_json::{Value, json};
 
-/// The ways in which the node can misbehave; `nothing` is correct.
+/// The ways in which the node can misbehave. With the argument `nothing`, the node behaves correctly.
 const MISBEHAVIORS: &str = "\
     nothing, exit (after five requests), garbage (a line that is not a message before every fifth \
     answer), stranger (a message to an unknown node before every fifth answer), extra (an extra field in \
@@ -27,7 +27,7 @@ fn main() {
     let mut node = Node {
         misbehavior,
         id: String::new(),
-        requests: 0,
+        request_count: 0,
         values: Vec::new(),
     };
     for line in std::io::stdin().lock().lines() {
@@ -42,7 +42,7 @@ fn main() {
 struct Node {
     misbehavior: String,
     id: String,
-    requests: u64,
+    request_count: u64,
     values: Vec<Value>,
 }
 
@@ -57,8 +57,8 @@ impl Node {
             );
             return;
         }
-        self.requests += 1;
-        let is_fifth_request = self.requests.is_multiple_of(5);
+        self.request_count += 1;
+        let is_fifth_request = self.request_count.is_multiple_of(5);
         match self.misbehavior.as_str() {
             "nothing" | "forget" | "extra" | "deny" => {}
             "exit" if is_fifth_request => std::process::exit(0),
@@ -68,15 +68,15 @@ impl Node {
             "exit" | "garbage" | "stranger" => {}
             other => panic!("unknown misbehavior {other}; the choices are {MISBEHAVIORS}"),
         }
-        let mut answer = self.answer(body);
-        answer["in_reply_to"] = body["msg_id"].clone();
+        let mut reply = self.build_reply(body);
+        reply["in_reply_to"] = body["msg_id"].clone();
         if self.misbehavior == "extra" {
-            answer["surprise"] = json!(true);
+            reply["surprise"] = json!(true);
         }
-        self.send(&message["src"], answer);
+        self.send(&message["src"], reply);
     }
 
-    fn answer(&mut self, body: &Value) -> Value {
+    fn build_reply(&mut self, body: &Value) -> Value {
         if self.misbehavior == "deny" {
             return json!({ "type": "error", "code": 11, "text": "not today" });
         }

@@ -35,7 +35,7 @@ enum Gossip {
     Gossip { message: u64 },
 }
 
-/// Sends each new value to every other node once. A lost message is never retried.
+/// A broadcast node that sends each new value to every other node once. A lost message is never retried.
 #[derive(Default)]
 struct FireAndForget {
     values: RefCell<Vec<u64>>,

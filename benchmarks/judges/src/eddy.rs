@@ -12,9 +12,9 @@ use eddy_judge::edn::Value;
 use eddy_judge::history::{History, Kind, Operation, Process, Transcript};
 
 use crate::registers::{Call, Op};
-use crate::transactions::{Step, each_entry};
+use crate::transactions::{MicroOp, for_each_entry};
 
-fn push(history: &mut History, process: u64, kind: Kind, f: &'static str, value: Value) {
+fn push_entry(history: &mut History, process: u64, kind: Kind, f: &'static str, value: Value) {
     history.push(Operation {
         index: 0,
         time: Duration::from_micros(100 * history.len() as u64),
@@ -28,12 +28,15 @@ fn push(history: &mut History, process: u64, kind: Kind, f: &'static str, value:
     });
 }
 
-/// Converts calls to a history in Jepsen's format.
-pub fn history(calls: &[Call]) -> History {
+/// Converts register calls to a history in Jepsen's format.
+pub fn register_history(calls: &[Call]) -> History {
     let mut entries: Vec<(usize, Kind, &Call)> = Vec::with_capacity(2 * calls.len());
     for call in calls {
-        entries.push((call.invoked, Kind::Invoke, call));
-        entries.extend(call.returned.map(|returned| (returned, Kind::Ok, call)));
+        entries.push((call.invoked_at, Kind::Invoke, call));
+        entries.extend(
+            call.returned_at
+                .map(|returned_at| (returned_at, Kind::Ok, call)),
+        );
     }
     entries.sort_unstable_by_key(|entry| entry.0);
     let mut history = History::default();
@@ -49,41 +52,41 @@ pub fn history(calls: &[Call]) -> History {
             Op::Cas(from, to) => ("cas", Value::vector([from, to])),
         };
         let value = Value::vector([Value::from(call.key), argument]);
-        push(&mut history, call.process.into(), kind, f, value);
+        push_entry(&mut history, call.process.into(), kind, f, value);
     }
     history
 }
 
 /// Returns whether the registers are linearizable, or `None` if the verdict is unknown.
-pub fn registers(history: &History) -> Option<bool> {
-    verdict(&linearizable::check(history))
+pub fn check_registers(history: &History) -> Option<bool> {
+    is_valid(&linearizable::check(history))
 }
 
 /// Generates a history of list-append transactions.
-pub fn transactions(transactions: usize, seed: u64) -> History {
+pub fn list_append_history(txn_count: usize, seed: u64) -> History {
     let mut history = History::default();
-    each_entry(transactions, seed, |entry| {
-        let steps = entry.steps.iter().map(|step| {
-            let (f, key, value) = match step {
-                Step::Read(key, list) if entry.completes => {
+    for_each_entry(txn_count, seed, |entry| {
+        let micro_ops = entry.micro_ops.iter().map(|micro_op| {
+            let (f, key, value) = match micro_op {
+                MicroOp::Read(key, list) if entry.is_completion => {
                     ("r", key, Value::vector(list.iter().copied()))
                 }
-                Step::Read(key, _) => ("r", key, Value::Nil),
-                Step::Append(key, element) => ("append", key, (*element).into()),
+                MicroOp::Read(key, _) => ("r", key, Value::Nil),
+                MicroOp::Append(key, element) => ("append", key, (*element).into()),
             };
             Value::vector([Value::keyword(f), (*key).into(), value])
         });
-        let kind = if entry.completes {
+        let kind = if entry.is_completion {
             Kind::Ok
         } else {
             Kind::Invoke
         };
-        push(
+        push_entry(
             &mut history,
             entry.process as u64,
             kind,
             "txn",
-            Value::vector(steps),
+            Value::vector(micro_ops),
         );
     });
     history
@@ -91,15 +94,15 @@ pub fn transactions(transactions: usize, seed: u64) -> History {
 
 /// Returns whether list-append transactions are strictly serializable, or `None` if the verdict is
 /// unknown.
-pub fn lists(history: &History) -> Option<bool> {
-    verdict(&list_append::check(
+pub fn check_list_append(history: &History) -> Option<bool> {
+    is_valid(&list_append::check(
         history,
         &["strict-serializable".to_owned()],
     ))
 }
 
 /// Writes a history to a file as EDN.
-pub fn write(history: &History, path: &str) -> Result<()> {
+pub fn write_history(history: &History, path: &str) -> Result<()> {
     let mut file = BufWriter::new(File::create(path)?);
     for operation in history.iter() {
         writeln!(file, "{}", operation.edn_line())?;
@@ -108,23 +111,23 @@ pub fn write(history: &History, path: &str) -> Result<()> {
 }
 
 /// Returns a function that checks a file against a model, as `eddy check` does.
-pub fn check_file(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
+pub fn model_file_checker(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let (path, model) = (path.to_owned(), models::find(model));
     Box::new(move || {
         let transcript = Transcript::read_file(path.as_ref()).ok()?;
         let mut options = Options::default();
         options.verdicts_only = true;
-        verdict(&*model?.check_transcript(&transcript, &options))
+        is_valid(&*model?.check_transcript(&transcript, &options))
     })
 }
 
 /// Returns a function that reads list-append transactions from a file and checks them.
-pub fn file(path: &str) -> Box<dyn FnOnce() -> Option<bool>> {
+pub fn list_append_file_checker(path: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let path = path.to_owned();
-    Box::new(move || lists(&eddy_judge::history::read_file(path.as_ref()).ok()?))
+    Box::new(move || check_list_append(&eddy_judge::history::read_file(path.as_ref()).ok()?))
 }
 
-fn verdict(analysis: &dyn Analysis) -> Option<bool> {
+fn is_valid(analysis: &dyn Analysis) -> Option<bool> {
     match analysis.verdict() {
         Verdict::Unknown => None,
         verdict => Some(verdict == Verdict::Valid),

@@ -9,7 +9,7 @@
 //! judges write PATH registers|lists …
 //! ```
 //!
-//! `write` generates the same history as the other commands, and writes it to a file as EDN.
+//! The `write` command generates the same history as the other commands, and writes it to a file as EDN.
 
 mod eddy;
 mod peers;
@@ -22,88 +22,90 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use rustix::time::{ClockId, clock_gettime};
 
-use registers::Registers;
+use registers::HistoryParams;
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [checker, object, numbers @ ..] = &arguments[..] else {
+    let [checker, object, parameters @ ..] = &arguments[..] else {
         bail!("expected a checker and an object");
     };
-    if let ("file", [path]) = (&**object, numbers) {
-        return report(match &**checker {
-            "eddy" => eddy::file(path),
-            _ => peers::adya_file(path),
+    if let ("file", [path]) = (&**object, parameters) {
+        return run_and_report(match &**checker {
+            "eddy" => eddy::list_append_file_checker(path),
+            _ => peers::adya_file_checker(path),
         });
     }
-    if let ("eddy", "file", [path, model]) = (&**checker, &**object, numbers) {
-        return report(eddy::check_file(path, model));
+    if let ("eddy", "file", [path, model]) = (&**checker, &**object, parameters) {
+        return run_and_report(eddy::model_file_checker(path, model));
     }
-    if let ("write", path, [object, numbers @ ..]) = (&**checker, &**object, numbers) {
-        let history = match (&**object, &parse(numbers)?[..]) {
-            ("lists", &[transactions, seed]) => eddy::transactions(transactions, seed as u64),
-            ("registers", numbers) => {
-                eddy::history(&Registers::of(numbers)?.calls(numbers[6] as u64))
+    if let ("write", path, [object, parameters @ ..]) = (&**checker, &**object, parameters) {
+        let history = match (&**object, &parse_numbers(parameters)?[..]) {
+            ("lists", &[transactions, seed]) => {
+                eddy::list_append_history(transactions, seed as u64)
             }
+            ("registers", numbers) => eddy::register_history(
+                &HistoryParams::from_arguments(numbers)?.generate_calls(numbers[6] as u64),
+            ),
             _ => bail!("no such history: {arguments:?}"),
         };
-        return eddy::write(&history, path);
+        return eddy::write_history(&history, path);
     }
-    let numbers = parse(numbers)?;
+    let numbers = parse_numbers(parameters)?;
     let check: Box<dyn FnOnce() -> Option<bool>> = match (&**checker, &**object, &numbers[..]) {
         (_, "registers", &[.., seed]) => {
-            let calls = Registers::of(&numbers)?.calls(seed as u64);
+            let calls = HistoryParams::from_arguments(&numbers)?.generate_calls(seed as u64);
             match &**checker {
                 "eddy" => {
-                    let history = eddy::history(&calls);
-                    Box::new(move || eddy::registers(&history))
+                    let history = eddy::register_history(&calls);
+                    Box::new(move || eddy::check_registers(&history))
                 }
-                "porcupine-rs" => Box::new(peers::porcupine(&calls)),
-                "todc" => Box::new(peers::todc(&calls)),
+                "porcupine-rs" => Box::new(peers::porcupine_checker(&calls)),
+                "todc" => Box::new(peers::todc_checker(&calls)),
                 _ => bail!("{checker} cannot check registers"),
             }
         }
         ("eddy", "lists", &[transactions, seed]) => {
-            let history = eddy::transactions(transactions, seed as u64);
-            Box::new(move || eddy::lists(&history))
+            let history = eddy::list_append_history(transactions, seed as u64);
+            Box::new(move || eddy::check_list_append(&history))
         }
         ("adya", "lists", &[transactions, seed]) => {
-            Box::new(peers::adya(transactions, seed as u64))
+            Box::new(peers::adya_checker(transactions, seed as u64))
         }
         _ => bail!("unknown history, or {checker} cannot check it: {arguments:?}"),
     };
-    report(check)
+    run_and_report(check)
 }
 
-fn parse(numbers: &[String]) -> Result<Vec<usize>> {
+fn parse_numbers(arguments: &[String]) -> Result<Vec<usize>> {
     let parse = |number: &String| {
         number
             .parse()
             .with_context(|| format!("{number:?} is not a number"))
     };
-    numbers.iter().map(parse).collect()
+    arguments.iter().map(parse).collect()
 }
 
 /// Runs a check, and prints its verdict, CPU time and peak memory.
-fn report(check: Box<dyn FnOnce() -> Option<bool>>) -> Result<()> {
-    let begin = processor_time();
+fn run_and_report(check: Box<dyn FnOnce() -> Option<bool>>) -> Result<()> {
+    let start = cpu_time();
     let verdict = match check() {
         Some(true) => "valid",
         Some(false) => "invalid",
         None => "unknown",
     };
-    let seconds = (processor_time() - begin).as_secs_f64();
-    println!("{verdict} {seconds} {}", peak_memory()?);
+    let seconds = (cpu_time() - start).as_secs_f64();
+    println!("{verdict} {seconds} {}", peak_memory_mib()?);
     Ok(())
 }
 
 /// Returns the CPU time of all threads of this process.
-fn processor_time() -> Duration {
+fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Duration::try_from(time).expect("processor time is not negative")
 }
 
 /// Returns the peak memory of this process in MiB, including the history.
-fn peak_memory() -> Result<f64> {
+fn peak_memory_mib() -> Result<f64> {
     let status = std::fs::read_to_string("/proc/self/status").context("reading the memory use")?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
     let kib = line.and_then(|line| line.trim().split(' ').next());

@@ -9,16 +9,18 @@ use todc_utils::linearizability::history::{Action, History};
 use todc_utils::specifications::Specification;
 
 use crate::registers::{Call, Op};
-use crate::transactions::{Step, each_entry};
+use crate::transactions::{MicroOp, for_each_entry};
 
 /// The register model for both linearizability checkers. An indeterminate call can be linearized
 /// last, where no other call observes it.
 #[derive(Clone, Debug)]
 struct Register;
 
+/// An operation, and whether it got a response.
 type ModelOp = (Op, bool);
 
-fn step(&(op, is_answered): &ModelOp, state: Option<u32>) -> (bool, Option<u32>) {
+/// Applies an operation to a register. Returns whether the operation is legal, and the new state.
+fn apply_op(&(op, is_answered): &ModelOp, state: Option<u32>) -> (bool, Option<u32>) {
     match op {
         Op::Read(value) => (value == state, state),
         Op::Write(value) => (true, Some(value)),
@@ -33,14 +35,14 @@ impl Model for Register {
     type Metadata = u32;
 
     fn partition_operations(history: &[Operation<Self>]) -> Vec<Vec<Operation<Self>>> {
-        let mut keys: Vec<Vec<Operation<Self>>> = Vec::new();
+        let mut partitions: Vec<Vec<Operation<Self>>> = Vec::new();
         for operation in history {
             let key = operation.metadata.unwrap_or_default() as usize;
-            keys.resize_with(keys.len().max(key + 1), Vec::new);
-            keys[key].push(operation.clone());
+            partitions.resize_with(partitions.len().max(key + 1), Vec::new);
+            partitions[key].push(operation.clone());
         }
-        keys.retain(|key| !key.is_empty());
-        keys
+        partitions.retain(|partition| !partition.is_empty());
+        partitions
     }
 
     fn init() -> Option<u32> {
@@ -48,7 +50,7 @@ impl Model for Register {
     }
 
     fn step(state: &Option<u32>, op: &ModelOp) -> (bool, Option<u32>) {
-        step(op, *state)
+        apply_op(op, *state)
     }
 }
 
@@ -61,20 +63,20 @@ impl Specification for Register {
     }
 
     fn apply(op: &ModelOp, state: &Option<u32>) -> (bool, Option<u32>) {
-        step(op, *state)
+        apply_op(op, *state)
     }
 }
 
 /// Returns a function that checks registers with porcupine-rs.
-pub fn porcupine(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
-    let operation = |call: &Call| Operation::<Register> {
+pub fn porcupine_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
+    let to_operation = |call: &Call| Operation::<Register> {
         client_id: Some(call.process),
-        call_time: call.invoked as i64,
-        return_time: call.returned.map_or(i64::MAX, |at| at as i64),
-        op: (call.op, call.returned.is_some()),
+        call_time: call.invoked_at as i64,
+        return_time: call.returned_at.map_or(i64::MAX, |time| time as i64),
+        op: (call.op, call.returned_at.is_some()),
         metadata: Some(call.key),
     };
-    let operations: Vec<_> = calls.iter().map(operation).collect();
+    let operations: Vec<_> = calls.iter().map(to_operation).collect();
     move || match porcupine_rs::check_operations_timeout(&operations, Duration::from_secs(3600)) {
         CheckResult::Ok => Some(true),
         CheckResult::Illegal => Some(false),
@@ -82,24 +84,25 @@ pub fn porcupine(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
     }
 }
 
-/// Returns a function that checks registers with todc-utils. That library has no keys, so each key
-/// is checked in turn.
-pub fn todc(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
-    let keys = calls.iter().map(|call| call.key + 1).max().unwrap_or(0);
-    let mut actions: Vec<Vec<(usize, usize, Action<ModelOp>)>> = vec![Vec::new(); keys as usize];
+/// Returns a function that checks registers with todc-utils. That library does not partition a history by key, so each
+/// key is checked separately.
+pub fn todc_checker(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
+    let key_count = calls.iter().map(|call| call.key + 1).max().unwrap_or(0);
+    let mut actions: Vec<Vec<(usize, usize, Action<ModelOp>)>> =
+        vec![Vec::new(); key_count as usize];
     for call in calls {
-        let (op, process) = ((call.op, call.returned.is_some()), call.process as usize);
-        let returned = call.returned.unwrap_or(usize::MAX);
-        let key = &mut actions[call.key as usize];
-        key.push((call.invoked, process, Action::Call(op)));
-        key.push((returned, process, Action::Response(op)));
+        let (op, process) = ((call.op, call.returned_at.is_some()), call.process as usize);
+        let returned_at = call.returned_at.unwrap_or(usize::MAX);
+        let key_actions = &mut actions[call.key as usize];
+        key_actions.push((call.invoked_at, process, Action::Call(op)));
+        key_actions.push((returned_at, process, Action::Response(op)));
     }
     let histories = actions
         .into_iter()
-        .filter(|key| !key.is_empty())
-        .map(|mut key| {
-            key.sort_by_key(|action| action.0);
-            let actions = key
+        .filter(|key_actions| !key_actions.is_empty())
+        .map(|mut key_actions| {
+            key_actions.sort_by_key(|action| action.0);
+            let actions = key_actions
                 .into_iter()
                 .map(|(_, process, action)| (process, action));
             History::from_actions(actions.collect())
@@ -112,49 +115,50 @@ pub fn todc(calls: &[Call]) -> impl FnOnce() -> Option<bool> + use<> {
 }
 
 /// Returns a function that checks list-append transactions with adya.
-pub fn adya(transactions: usize, seed: u64) -> impl FnOnce() -> Option<bool> {
-    let (mut operations, mut names) = (Vec::new(), Interner::default());
-    each_entry(transactions, seed, |entry| {
-        let mut intern = |number: u32| names.intern(Scalar::Int(number.into()));
-        let steps = entry.steps.iter().map(|step| match step {
-            Step::Append(key, element) => Mop::Append {
+pub fn adya_checker(txn_count: usize, seed: u64) -> impl FnOnce() -> Option<bool> {
+    let (mut operations, mut interner) = (Vec::new(), Interner::default());
+    for_each_entry(txn_count, seed, |entry| {
+        let mut intern = |number: u32| interner.intern(Scalar::Int(number.into()));
+        let micro_ops = entry.micro_ops.iter().map(|micro_op| match micro_op {
+            MicroOp::Append(key, element) => Mop::Append {
                 key: intern(*key),
                 value: intern(*element),
             },
-            Step::Read(key, list) => Mop::Read {
+            MicroOp::Read(key, list) => Mop::Read {
                 key: intern(*key),
-                value: match entry.completes {
-                    true => ReadValue::List(list.iter().map(|element| intern(*element)).collect()),
-                    false => ReadValue::Nil,
+                value: if entry.is_completion {
+                    ReadValue::List(list.iter().map(|element| intern(*element)).collect())
+                } else {
+                    ReadValue::Nil
                 },
             },
         });
         operations.push(Txn {
             index: operations.len() as u64,
-            kind: if entry.completes {
+            kind: if entry.is_completion {
                 OpType::Ok
             } else {
                 OpType::Invoke
             },
             process: Some(entry.process as i64),
-            value: steps.collect(),
+            value: micro_ops.collect(),
             time: Some(operations.len() as i64),
         });
     });
-    let history = adya::History::from_ops(operations, names);
-    move || verdict(&history)
+    let history = adya::History::from_ops(operations, interner);
+    move || is_valid(&history)
 }
 
 /// Returns a function that reads list-append transactions from a file and checks them with adya.
-pub fn adya_file(path: &str) -> Box<dyn FnOnce() -> Option<bool>> {
+pub fn adya_file_checker(path: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let path = path.to_owned();
     Box::new(move || {
         let text = std::fs::read_to_string(path).ok()?;
-        verdict(&adya::History::parse(&text).ok()?)
+        is_valid(&adya::History::parse(&text).ok()?)
     })
 }
 
-fn verdict(history: &adya::History) -> Option<bool> {
+fn is_valid(history: &adya::History) -> Option<bool> {
     let report = adya::check(history, adya::Workload::ListAppend, &adya::Opts::default());
     match report.valid {
         adya::Valid::True => Some(true),

@@ -2,62 +2,68 @@
 
 use crate::rng::Rng;
 
-/// The number of active keys, and the number of appends after which a key is replaced.
-const KEYS: usize = 10;
+/// The number of keys that are in use at any time.
+const ACTIVE_KEYS: usize = 10;
+
+/// The number of appends after which a key is replaced with a new one.
 const APPENDS_PER_KEY: u32 = 32;
 
-/// A read of a key with the elements that it returned, or an append of an element to a key.
+/// One operation within a transaction.
 #[derive(Clone, Debug)]
-pub enum Step {
+pub enum MicroOp {
+    /// A read of a key, and the list that it returned.
     Read(u32, Vec<u32>),
+    /// An append, as the key and the new element.
     Append(u32, u32),
 }
 
-/// An entry of the history: a process invokes or completes a transaction.
+/// A history entry: the invocation or the completion of a transaction.
 pub struct Entry {
     pub process: usize,
-    pub completes: bool,
-    pub steps: Vec<Step>,
+    pub is_completion: bool,
+    pub micro_ops: Vec<MicroOp>,
 }
 
-/// Generates `transactions` transactions by ten clients, and calls `yield_entry` with each entry.
-pub fn each_entry(transactions: usize, seed: u64, mut yield_entry: impl FnMut(Entry)) {
+/// Generates `txn_count` transactions from ten clients, and calls `on_entry` with each entry.
+pub fn for_each_entry(txn_count: usize, seed: u64, mut on_entry: impl FnMut(Entry)) {
     let mut rng = Rng::new(seed);
-    let mut lists: Vec<(u32, Vec<u32>)> = (0..KEYS as u32).map(|key| (key, Vec::new())).collect();
-    let mut next_key = KEYS as u32;
-    let mut clients: Vec<Option<Vec<Step>>> = vec![None; 10];
-    let (mut started, mut in_progress) = (0, 0);
-    while started < transactions || in_progress > 0 {
+    let mut lists: Vec<(u32, Vec<u32>)> = (0..ACTIVE_KEYS as u32)
+        .map(|key| (key, Vec::new()))
+        .collect();
+    let mut next_key = ACTIVE_KEYS as u32;
+    let mut clients: Vec<Option<Vec<MicroOp>>> = vec![None; 10];
+    let (mut started_count, mut pending_count) = (0, 0);
+    while started_count < txn_count || pending_count > 0 {
         let process = rng.below(clients.len());
-        if let Some(steps) = clients[process].take() {
-            in_progress -= 1;
-            yield_entry(Entry {
+        if let Some(micro_ops) = clients[process].take() {
+            pending_count -= 1;
+            on_entry(Entry {
                 process,
-                completes: true,
-                steps,
+                is_completion: true,
+                micro_ops,
             });
-        } else if started < transactions {
+        } else if started_count < txn_count {
             // The transaction takes effect at its invocation, which is a valid linearization point.
-            let steps = (0..=rng.below(4)).map(|_| {
-                let (key, list) = &mut lists[rng.below(KEYS)];
+            let micro_ops = (0..=rng.below(4)).map(|_| {
+                let (key, list) = &mut lists[rng.below(ACTIVE_KEYS)];
                 if rng.below(2) == 0 {
-                    return Step::Read(*key, list.clone());
+                    return MicroOp::Read(*key, list.clone());
                 }
                 if list.len() as u32 == APPENDS_PER_KEY {
                     (*key, next_key) = (next_key, next_key + 1);
                     list.clear();
                 }
                 list.push(list.len() as u32 + 1);
-                Step::Append(*key, list.len() as u32)
+                MicroOp::Append(*key, list.len() as u32)
             });
-            let steps: Vec<Step> = steps.collect();
-            yield_entry(Entry {
+            let micro_ops: Vec<MicroOp> = micro_ops.collect();
+            on_entry(Entry {
                 process,
-                completes: false,
-                steps: steps.clone(),
+                is_completion: false,
+                micro_ops: micro_ops.clone(),
             });
-            clients[process] = Some(steps);
-            (started, in_progress) = (started + 1, in_progress + 1);
+            clients[process] = Some(micro_ops);
+            (started_count, pending_count) = (started_count + 1, pending_count + 1);
         }
     }
 }

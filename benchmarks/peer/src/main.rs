@@ -1,5 +1,5 @@
-//! An echo node built on the `maelstrom-node` crate, following its documentation. It serves as a
-//! comparison.
+//! An echo node built on the `maelstrom-node` crate, following its documentation. The echo benchmark uses this node as
+//! a baseline.
 
 use std::sync::Arc;
 

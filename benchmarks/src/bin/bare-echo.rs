@@ -1,23 +1,23 @@
 //! An echo node without a runtime. It does the least work possible with serde_json, so its
 //! throughput is roughly the upper bound for any runtime.
 //!
-//! It does not validate its input, answers only `init` and `echo`, and has no errors, tasks, timers or
-//! calls.
+//! It does not validate its input, answers only `init` and `echo`, and does not support error replies, tasks, timers or
+//! RPCs.
 
 use std::io::{self, BufRead, BufWriter, Write};
 
 use serde::{Deserialize, Serialize};
 
 #[derive(Deserialize)]
-struct Message<'a> {
+struct Request<'a> {
     src: &'a str,
     dest: &'a str,
     #[serde(borrow)]
-    body: Request<'a>,
+    body: RequestBody<'a>,
 }
 
 #[derive(Deserialize)]
-struct Request<'a> {
+struct RequestBody<'a> {
     #[serde(rename = "type")]
     kind: &'a str,
     msg_id: u64,
@@ -25,14 +25,14 @@ struct Request<'a> {
 }
 
 #[derive(Serialize)]
-struct Answer<'a> {
+struct Reply<'a> {
     src: &'a str,
     dest: &'a str,
-    body: Reply,
+    body: ReplyBody,
 }
 
 #[derive(Serialize)]
-struct Reply {
+struct ReplyBody {
     #[serde(rename = "type")]
     kind: &'static str,
     in_reply_to: u64,
@@ -45,22 +45,22 @@ fn main() -> io::Result<()> {
     let mut output = BufWriter::with_capacity(1 << 16, io::stdout().lock());
     let mut line = String::new();
     while input.read_line(&mut line)? > 0 {
-        let Message { src, dest, body } = serde_json::from_str(&line)?;
+        let Request { src, dest, body } = serde_json::from_str(&line)?;
         let kind = if body.kind == "init" {
             "init_ok"
         } else {
             "echo_ok"
         };
-        let answer = Answer {
+        let reply = Reply {
             src: dest,
             dest: src,
-            body: Reply {
+            body: ReplyBody {
                 kind,
                 in_reply_to: body.msg_id,
                 echo: body.echo,
             },
         };
-        serde_json::to_writer(&mut output, &answer)?;
+        serde_json::to_writer(&mut output, &reply)?;
         output.write_all(b"\n")?;
         // Flush when no complete request is buffered, because the client may be waiting for this
         // reply before it sends more.

@@ -6,18 +6,19 @@ use eddy::history::Kind;
 use super::pool::Rng;
 use super::{CLIENTS, Request, Service};
 
-/// A counter.
+/// A correct counter that supports positive and negative deltas.
 #[derive(Default)]
 pub struct Counter {
     sum: i64,
-    final_reads: usize,
+    final_read_count: usize,
 }
 
 impl Service for Counter {
     fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
-        match rng.one_in(2) {
-            true => Request::new("read", Value::Nil),
-            false => Request::new("add", rng.below(10) as i64 - 5),
+        if rng.one_in(2) {
+            Request::new("read", Value::Nil)
+        } else {
+            Request::new("add", rng.below(10) as i64 - 5)
         }
     }
 
@@ -29,21 +30,21 @@ impl Service for Counter {
         (Kind::Ok, request.argument.clone())
     }
 
-    fn lost_one_in(&self) -> u64 {
+    fn ops_per_lost_response(&self) -> u64 {
         200
     }
 
     fn final_request(&mut self) -> Option<Request> {
-        self.final_reads += 1;
-        (self.final_reads <= CLIENTS).then(|| Request::new("read", Value::Nil))
+        self.final_read_count += 1;
+        (self.final_read_count <= CLIENTS).then(|| Request::new("read", Value::Nil))
     }
 }
 
 /// A source of unique IDs.
 #[derive(Default)]
-pub struct Ids(u64);
+pub struct IdGenerator(u64);
 
-impl Service for Ids {
+impl Service for IdGenerator {
     fn next_request(&mut self, _: usize, _: &mut Rng) -> Request {
         Request::new("generate", Value::Nil)
     }

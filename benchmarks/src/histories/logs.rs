@@ -6,21 +6,21 @@ use std::sync::Arc;
 use eddy::edn::Value;
 use eddy::history::Kind;
 
-use super::pool::{Pool, Rng};
+use super::pool::{KeyPool, Rng};
 use super::{CLIENTS, Request, Service};
 
 /// The maximum number of messages per key in one poll.
 const POLL_LIMIT: usize = 100;
 
-/// The number of messages before the end of the log at which a new assignment starts.
+/// A client starts to poll a newly assigned key this many messages before the end of the log.
 const BACKLOG: usize = 4;
 
 /// The logs of all keys, and each client's position in them.
 pub struct Logs {
-    pool: Pool,
+    pool: KeyPool,
     /// The log of each key, indexed by offset. The messages of a key are 1, 2, 3, and so on.
     logs: BTreeMap<u64, Vec<u64>>,
-    /// The keys assigned to each client, with the offset that it polls next.
+    /// For each client, the next offset to poll for every assigned key.
     positions: Vec<BTreeMap<u64, usize>>,
     final_phase: FinalPhase,
 }
@@ -29,14 +29,14 @@ pub struct Logs {
 enum FinalPhase {
     Assign,
     Poll,
-    Over,
+    Done,
 }
 
 impl Logs {
     /// Creates empty logs.
     pub fn new() -> Logs {
         Logs {
-            pool: Pool::new(4, 1024),
+            pool: KeyPool::new(4, 1024),
             logs: BTreeMap::new(),
             positions: vec![BTreeMap::new(); CLIENTS],
             final_phase: FinalPhase::Assign,
@@ -59,48 +59,48 @@ impl Logs {
     }
 
     fn poll(&mut self, client: usize) -> Value {
-        let mut polled = Vec::new();
-        for (key, next) in &mut self.positions[client] {
+        let mut records_by_key = Vec::new();
+        for (key, next_offset) in &mut self.positions[client] {
             let log = self.logs.get(key).map_or(&[][..], |log| log);
-            let end = log.len().min(*next + POLL_LIMIT);
-            if *next < end {
-                let pairs = (*next..end)
+            let end = log.len().min(*next_offset + POLL_LIMIT);
+            if *next_offset < end {
+                let pairs = (*next_offset..end)
                     .map(|offset| Value::Vector([offset.into(), log[offset].into()].into()));
-                polled.push((key_to_value(*key), Value::Vector(pairs.collect())));
-                *next = end;
+                records_by_key.push((key_to_value(*key), Value::Vector(pairs.collect())));
+                *next_offset = end;
             }
         }
-        single_step_txn([
+        single_op_txn([
             Value::keyword("poll"),
-            Value::Map(polled.into_iter().collect()),
+            Value::Map(records_by_key.into_iter().collect()),
         ])
     }
 
     fn send(&mut self, request: &Request) -> Value {
-        let steps = request.argument.as_seq().unwrap_or_default();
-        let Some([f, key, message]) = steps.first().and_then(Value::as_seq) else {
+        let micro_ops = request.argument.as_seq().unwrap_or_default();
+        let Some([f, key, message]) = micro_ops.first().and_then(Value::as_seq) else {
             unreachable!("a send has a key and a message");
         };
         let log = self.logs.entry(key_from_value(key)).or_default();
         log.push(message.as_int().unwrap_or_default() as u64);
         let record = Value::Vector([(log.len() - 1).into(), message.clone()].into());
-        single_step_txn([f.clone(), key.clone(), record])
+        single_op_txn([f.clone(), key.clone(), record])
     }
 }
 
 impl Service for Logs {
     fn next_request(&mut self, client: usize, rng: &mut Rng) -> Request {
         if self.positions[client].is_empty() || rng.one_in(64) {
-            let key = self.pool.read(rng);
+            let key = self.pool.sample_read(rng);
             return Request::new("assign", Value::Vector([key_to_value(key)].into()));
         }
         if rng.one_in(2) {
-            return Request::new("poll", single_step_txn([Value::keyword("poll")]));
+            return Request::new("poll", single_op_txn([Value::keyword("poll")]));
         }
-        let (key, message) = self.pool.write(rng);
+        let (key, message) = self.pool.sample_write(rng);
         Request::new(
             "send",
-            single_step_txn([Value::keyword("send"), key_to_value(key), message.into()]),
+            single_op_txn([Value::keyword("send"), key_to_value(key), message.into()]),
         )
     }
 
@@ -116,11 +116,11 @@ impl Service for Logs {
         (Kind::Ok, value)
     }
 
-    fn lost_one_in(&self) -> u64 {
+    fn ops_per_lost_response(&self) -> u64 {
         1000
     }
 
-    fn restart(&mut self, client: usize) {
+    fn on_client_restart(&mut self, client: usize) {
         self.positions[client].clear();
     }
 
@@ -132,22 +132,23 @@ impl Service for Logs {
                 Some(Request::new("assign", Value::Vector(keys.collect())))
             }
             FinalPhase::Poll => {
-                let is_at_end = |(key, next): (&u64, &usize)| self.logs[key].len() == *next;
+                let is_at_end =
+                    |(key, next_offset): (&u64, &usize)| self.logs[key].len() == *next_offset;
                 if self.positions[0].iter().all(is_at_end) {
-                    self.final_phase = FinalPhase::Over;
+                    self.final_phase = FinalPhase::Done;
                 }
                 Some(Request::new(
                     "poll",
-                    single_step_txn([Value::keyword("poll")]),
+                    single_op_txn([Value::keyword("poll")]),
                 ))
             }
-            FinalPhase::Over => None,
+            FinalPhase::Done => None,
         }
     }
 }
 
-/// Returns a transaction with a single step.
-fn single_step_txn(parts: impl Into<Arc<[Value]>>) -> Value {
+/// Returns a transaction with a single micro-operation.
+fn single_op_txn(parts: impl Into<Arc<[Value]>>) -> Value {
     Value::Vector([Value::Vector(parts.into())].into())
 }
 

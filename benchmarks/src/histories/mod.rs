@@ -1,7 +1,7 @@
 //! Generates long histories like those that Eddy records: concurrent clients use a service that is
 //! either correct or has one specific bug.
 //!
-//! A [`Service`] generates operations and applies them. [`record`] decides when each operation
+//! A [`Service`] generates operations and applies them. [`record_history`] decides when each operation
 //! begins, takes effect and ends. The seed is fixed, so the same name and length always yield the
 //! same history.
 
@@ -25,86 +25,86 @@ use pool::Rng;
 const CLIENTS: usize = 10;
 
 /// The time between two entries of a history.
-const STEP: Duration = Duration::from_micros(50);
+const ENTRY_INTERVAL: Duration = Duration::from_micros(50);
 
 /// A kind of history.
-pub struct Shape {
+pub struct HistoryKind {
     /// The name on the command line.
     pub name: &'static str,
     /// A description of the operations, for the printed table.
     pub description: &'static str,
-    /// The verdict that the checker must give.
+    /// The expected verdict.
     pub verdict: Verdict,
     workload: fn() -> AnyWorkload,
     service: fn(usize) -> Box<dyn Service>,
 }
 
 /// Every kind of history.
-pub const SHAPES: [Shape; 10] = [
-    Shape {
+pub const HISTORY_KINDS: [HistoryKind; 10] = [
+    HistoryKind {
         name: "broadcast",
         description: "broadcasts, and six reads that return every value",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::Broadcast),
-        service: |operations| Box::new(sets::Complete::new("broadcast", operations)),
+        service: |operations| Box::new(sets::CorrectSet::new("broadcast", operations)),
     },
-    Shape {
+    HistoryKind {
         name: "g-set-forgetful",
         description: "as many adds as reads, which list only the four latest elements",
         verdict: Verdict::Invalid,
         workload: || std::sync::Arc::new(workload::GSet),
-        service: |_| Box::new(sets::Forgetful::default()),
+        service: |_| Box::new(sets::LossySet::default()),
     },
-    Shape {
+    HistoryKind {
         name: "pn-counter",
         description: "adds of -5 to 4 and reads; one in 200 operations is lost",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::PnCounter),
         service: |_| Box::new(counters::Counter::default()),
     },
-    Shape {
+    HistoryKind {
         name: "unique-ids",
         description: "an id per operation",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::UniqueIds),
-        service: |_| Box::new(counters::Ids::default()),
+        service: |_| Box::new(counters::IdGenerator::default()),
     },
-    Shape {
+    HistoryKind {
         name: "kafka",
         description: "sends to 4 active keys of 1,024 messages, polls, assigns; one client reads all logs at the end",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::Kafka),
         service: |_| Box::new(logs::Logs::new()),
     },
-    Shape {
+    HistoryKind {
         name: "list-append",
         description: "1 to 4 reads and appends, 10 active keys of 16 appends, strictly serializable",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::TxnListAppend),
         service: |_| Box::new(transactions::Lists::new(0)),
     },
-    Shape {
+    HistoryKind {
         name: "list-append-stale",
         description: "the same, but one in 100 reads misses the latest elements",
         verdict: Verdict::Invalid,
         workload: || std::sync::Arc::new(workload::TxnListAppend),
         service: |_| Box::new(transactions::Lists::new(100)),
     },
-    Shape {
+    HistoryKind {
         name: "rw-register",
         description: "1 to 4 reads and writes, 10 active keys of 16 writes, strictly serializable",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::TxnRwRegister),
         service: |_| Box::new(transactions::Registers::new()),
     },
-    Shape {
+    HistoryKind {
         name: "lin-kv",
         description: "reads, writes and cas of 5 values, 100 operations per key; one in 200 is lost",
         verdict: Verdict::Valid,
         workload: || std::sync::Arc::new(workload::LinKv),
         service: |_| Box::new(registers::Registers::new(0)),
     },
-    Shape {
+    HistoryKind {
         name: "lin-kv-stale",
         description: "the same, but one in 100 reads shows an older value",
         verdict: Verdict::Invalid,
@@ -113,10 +113,10 @@ pub const SHAPES: [Shape; 10] = [
     },
 ];
 
-impl Shape {
+impl HistoryKind {
     /// Returns the kind of history with this name.
-    pub fn named(name: &str) -> Option<&'static Shape> {
-        SHAPES.iter().find(|shape| shape.name == name)
+    pub fn from_name(name: &str) -> Option<&'static HistoryKind> {
+        HISTORY_KINDS.iter().find(|kind| kind.name == name)
     }
 
     /// Returns the workload whose checker applies to this history.
@@ -125,14 +125,14 @@ impl Shape {
     }
 
     /// Generates a history with this number of operations.
-    pub fn history(&self, operations: usize) -> History {
-        record(&mut *(self.service)(operations), operations)
+    pub fn generate(&self, operations: usize) -> History {
+        record_history(&mut *(self.service)(operations), operations)
     }
 }
 
-/// A simulated service, and the generator of its clients' requests.
+/// A simulated service, which also generates the clients' requests.
 trait Service {
-    /// Generates the next request of a client.
+    /// Generates a client's next request.
     fn next_request(&mut self, client: usize, rng: &mut Rng) -> Request;
 
     /// Applies a request, and returns its outcome and result.
@@ -140,12 +140,12 @@ trait Service {
 
     /// Returns *n* such that one in *n* operations gets no response. Half of those operations take
     /// effect.
-    fn lost_one_in(&self) -> u64 {
+    fn ops_per_lost_response(&self) -> u64 {
         u64::MAX
     }
 
     /// Called when a client restarts as a new process after an indeterminate operation.
-    fn restart(&mut self, _client: usize) {}
+    fn on_client_restart(&mut self, _client: usize) {}
 
     /// Returns the next request of the final phase, in which a single client runs alone, or `None`
     /// if the phase is over.
@@ -171,26 +171,28 @@ impl Request {
 }
 
 /// The state of a client.
-enum State {
+enum ClientState {
     Idle,
     Invoked(Request),
     Applied(&'static str, Kind, Value),
 }
 
 /// Records the concurrent operations of the clients, followed by the final phase.
-fn record(service: &mut dyn Service, operations: usize) -> History {
+fn record_history(service: &mut dyn Service, operations: usize) -> History {
     let mut rng = Rng::new(operations as u64);
     let mut history = History::default();
-    let mut clients: Vec<(u64, State)> = (0..CLIENTS as u64).map(|id| (id, State::Idle)).collect();
-    let (mut started, mut in_progress) = (0, 0);
-    while started < operations || in_progress > 0 {
+    let mut clients: Vec<(u64, ClientState)> = (0..CLIENTS as u64)
+        .map(|id| (id, ClientState::Idle))
+        .collect();
+    let (mut started_count, mut pending_count) = (0, 0);
+    while started_count < operations || pending_count > 0 {
         let client = rng.below(CLIENTS as u64) as usize;
         let (process, state) = &mut clients[client];
-        *state = match std::mem::replace(state, State::Idle) {
-            State::Idle if started == operations => continue,
-            State::Idle => {
+        *state = match std::mem::replace(state, ClientState::Idle) {
+            ClientState::Idle if started_count == operations => continue,
+            ClientState::Idle => {
                 let request = service.next_request(client, &mut rng);
-                push(
+                push_entry(
                     &mut history,
                     *process,
                     Kind::Invoke,
@@ -198,15 +200,15 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
                     request.argument.clone(),
                     false,
                 );
-                started += 1;
-                in_progress += 1;
-                State::Invoked(request)
+                started_count += 1;
+                pending_count += 1;
+                ClientState::Invoked(request)
             }
-            State::Invoked(request) if rng.one_in(service.lost_one_in()) => {
+            ClientState::Invoked(request) if rng.one_in(service.ops_per_lost_response()) => {
                 if rng.one_in(2) {
                     service.apply(client, &request, &mut rng);
                 }
-                push(
+                push_entry(
                     &mut history,
                     *process,
                     Kind::Info,
@@ -214,19 +216,19 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
                     request.argument,
                     false,
                 );
-                service.restart(client);
+                service.on_client_restart(client);
                 *process += CLIENTS as u64;
-                in_progress -= 1;
-                State::Idle
+                pending_count -= 1;
+                ClientState::Idle
             }
-            State::Invoked(request) => {
+            ClientState::Invoked(request) => {
                 let (kind, value) = service.apply(client, &request, &mut rng);
-                State::Applied(request.f, kind, value)
+                ClientState::Applied(request.f, kind, value)
             }
-            State::Applied(f, kind, value) => {
-                push(&mut history, *process, kind, f, value, false);
-                in_progress -= 1;
-                State::Idle
+            ClientState::Applied(f, kind, value) => {
+                push_entry(&mut history, *process, kind, f, value, false);
+                pending_count -= 1;
+                ClientState::Idle
             }
         };
     }
@@ -234,7 +236,7 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
     let process = clients[0].0 + CLIENTS as u64;
     while let Some(request) = service.final_request() {
         let (kind, value) = service.apply(0, &request, &mut rng);
-        push(
+        push_entry(
             &mut history,
             process,
             Kind::Invoke,
@@ -242,12 +244,12 @@ fn record(service: &mut dyn Service, operations: usize) -> History {
             request.argument,
             true,
         );
-        push(&mut history, process, kind, request.f, value, true);
+        push_entry(&mut history, process, kind, request.f, value, true);
     }
     history
 }
 
-fn push(
+fn push_entry(
     history: &mut History,
     process: u64,
     kind: Kind,
@@ -257,16 +259,17 @@ fn push(
 ) {
     history.push(Operation {
         index: 0,
-        time: STEP * history.len() as u32,
+        time: ENTRY_INTERVAL * history.len() as u32,
         kind,
         process: Process::Client(process),
         f: f.into(),
         value,
         error: None,
         exception: None,
-        extra: match is_final {
-            true => vec![("final?".into(), true.into())],
-            false => Vec::new(),
+        extra: if is_final {
+            vec![("final?".into(), true.into())]
+        } else {
+            Vec::new()
         },
     });
 }
@@ -279,24 +282,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_history_gets_its_verdict() {
-        for shape in &SHAPES {
-            let (history, workload) = (shape.history(5_000), shape.workload());
+    fn every_history_gets_the_expected_verdict() {
+        for kind in &HISTORY_KINDS {
+            let (history, workload) = (kind.generate(5_000), kind.workload());
             let settings = Settings::of_history(&*workload);
             let results = check::check(&history, &*workload, &settings, None);
             let explanation = results.explanation();
             assert_eq!(
                 results.verdict(),
-                shape.verdict,
+                kind.verdict,
                 "{}: {explanation:?}",
-                shape.name
+                kind.name
             );
         }
     }
 
     #[test]
     fn generation_is_deterministic() {
-        let kafka = Shape::named("kafka").unwrap();
-        assert_eq!(kafka.history(500), kafka.history(500));
+        let kafka = HistoryKind::from_name("kafka").unwrap();
+        assert_eq!(kafka.generate(500), kafka.generate(500));
     }
 }

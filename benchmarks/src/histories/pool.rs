@@ -21,51 +21,51 @@ impl Rng {
         self.next() % bound
     }
 
-    /// Returns true with probability 1 / `times`.
-    pub fn one_in(&mut self, times: u64) -> bool {
-        self.below(times) == 0
+    /// Returns true with probability 1 / `n`.
+    pub fn one_in(&mut self, n: u64) -> bool {
+        self.below(n) == 0
     }
 
     /// Returns *i* with probability 2^-(*i* + 1), capped at `max`.
-    fn geometric(&mut self, max: usize) -> usize {
+    fn sample_geometric(&mut self, max: usize) -> usize {
         (self.next().trailing_zeros() as usize).min(max)
     }
 }
 
-/// A fixed number of active keys, each of which is replaced after a number of writes. As in Eddy's
+/// A fixed number of active keys, each of which is replaced after `max_writes_per_key` writes. As in Eddy's
 /// workloads, the first slot is chosen half of the time, the second a quarter of the time, and so
 /// on.
-pub struct Pool {
+pub struct KeyPool {
     /// The key in each slot, and the number of writes to it.
     slots: Vec<(u64, u64)>,
     next_key: u64,
-    writes_max: u64,
+    max_writes_per_key: u64,
 }
 
-impl Pool {
-    /// Creates a pool.
-    pub fn new(keys: u64, writes_max: u64) -> Pool {
-        Pool {
-            slots: (0..keys).map(|key| (key, 0)).collect(),
-            next_key: keys,
-            writes_max,
+impl KeyPool {
+    /// Creates a pool of `key_count` active keys.
+    pub fn new(key_count: u64, max_writes_per_key: u64) -> KeyPool {
+        KeyPool {
+            slots: (0..key_count).map(|key| (key, 0)).collect(),
+            next_key: key_count,
+            max_writes_per_key,
         }
     }
 
     /// Samples a key to read.
-    pub fn read(&mut self, rng: &mut Rng) -> u64 {
-        self.slots[rng.geometric(self.slots.len() - 1)].0
+    pub fn sample_read(&mut self, rng: &mut Rng) -> u64 {
+        self.slots[rng.sample_geometric(self.slots.len() - 1)].0
     }
 
     /// Samples a key to write, and returns it with the next value for that key: 1, 2, 3, and so on.
-    pub fn write(&mut self, rng: &mut Rng) -> (u64, u64) {
-        let last = self.slots.len() - 1;
-        let (key, writes) = &mut self.slots[rng.geometric(last)];
-        if *writes == self.writes_max {
-            (*key, *writes) = (self.next_key, 0);
+    pub fn sample_write(&mut self, rng: &mut Rng) -> (u64, u64) {
+        let last_slot = self.slots.len() - 1;
+        let (key, write_count) = &mut self.slots[rng.sample_geometric(last_slot)];
+        if *write_count == self.max_writes_per_key {
+            (*key, *write_count) = (self.next_key, 0);
             self.next_key += 1;
         }
-        *writes += 1;
-        (*key, *writes)
+        *write_count += 1;
+        (*key, *write_count)
     }
 }

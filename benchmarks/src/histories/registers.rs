@@ -13,35 +13,35 @@ const OPERATIONS_PER_KEY: u64 = 100;
 
 /// A key-value store.
 pub struct Registers {
-    requests: u64,
+    request_count: u64,
     /// The value of each key before and after its latest change.
     values: BTreeMap<u64, [Value; 2]>,
-    /// One in this many reads returns the previous value. 0 disables stale reads.
-    stale_one_in: u64,
+    /// On average, one read out of this many returns the previous value. Zero disables stale reads.
+    reads_per_stale_read: u64,
 }
 
 impl Registers {
     /// Creates a store.
-    pub fn new(stale_one_in: u64) -> Registers {
+    pub fn new(reads_per_stale_read: u64) -> Registers {
         Registers {
-            requests: 0,
+            request_count: 0,
             values: BTreeMap::new(),
-            stale_one_in,
+            reads_per_stale_read,
         }
     }
 }
 
 impl Service for Registers {
     fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
-        let key = self.requests / OPERATIONS_PER_KEY;
-        self.requests += 1;
-        let keyed = |argument| Value::Vector([key.into(), argument].into());
-        let mut value = || Value::from(rng.below(5));
-        let (a, b) = (value(), value());
+        let key = self.request_count / OPERATIONS_PER_KEY;
+        self.request_count += 1;
+        let with_key = |argument| Value::Vector([key.into(), argument].into());
+        let mut sample_value = || Value::from(rng.below(5));
+        let (a, b) = (sample_value(), sample_value());
         match rng.below(6) {
-            0 => Request::new("write", keyed(a)),
-            1 | 2 => Request::new("cas", keyed(Value::Vector([a, b].into()))),
-            _ => Request::new("read", keyed(Value::Nil)),
+            0 => Request::new("write", with_key(a)),
+            1 | 2 => Request::new("cas", with_key(Value::Vector([a, b].into()))),
+            _ => Request::new("read", with_key(Value::Nil)),
         }
     }
 
@@ -49,10 +49,10 @@ impl Service for Registers {
         let Some([key, argument]) = request.argument.as_seq() else {
             unreachable!("every request has a key and an argument");
         };
-        let number = key.as_int().unwrap_or_default() as u64;
-        let [previous, current] = self.values.entry(number).or_default();
-        let is_stale = self.stale_one_in > 0 && rng.one_in(self.stale_one_in);
-        let to = match (request.f, argument.as_seq()) {
+        let key_number = key.as_int().unwrap_or_default() as u64;
+        let [previous, current] = self.values.entry(key_number).or_default();
+        let is_stale = self.reads_per_stale_read > 0 && rng.one_in(self.reads_per_stale_read);
+        let new_value = match (request.f, argument.as_seq()) {
             ("read", _) => {
                 let observed = if is_stale { previous } else { current };
                 return (
@@ -64,11 +64,11 @@ impl Service for Registers {
             ("cas", _) => return (Kind::Fail, request.argument.clone()),
             _ => argument,
         };
-        *previous = std::mem::replace(current, to.clone());
+        *previous = std::mem::replace(current, new_value.clone());
         (Kind::Ok, request.argument.clone())
     }
 
-    fn lost_one_in(&self) -> u64 {
+    fn ops_per_lost_response(&self) -> u64 {
         200
     }
 }

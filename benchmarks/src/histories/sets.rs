@@ -7,20 +7,21 @@ use super::pool::Rng;
 use super::{Request, Service};
 
 /// A correct set. Reads are rare, because each returns all elements.
-pub struct Complete {
-    add: &'static str,
-    requests: usize,
+pub struct CorrectSet {
+    add_function: &'static str,
+    request_count: usize,
     operations_per_read: usize,
     elements: Vec<Value>,
     has_final_read: bool,
 }
 
-impl Complete {
-    /// Creates a set whose insert function is named `add`. Five reads are spread over the operations.
-    pub fn new(add: &'static str, operations: usize) -> Complete {
-        Complete {
-            add,
-            requests: 0,
+impl CorrectSet {
+    /// Creates an empty set. `add_function` is the name of the insert operation in the history. Five of the operations
+    /// are reads, at regular intervals.
+    pub fn new(add_function: &'static str, operations: usize) -> CorrectSet {
+        CorrectSet {
+            add_function,
+            request_count: 0,
             operations_per_read: operations.div_ceil(5),
             elements: Vec::new(),
             has_final_read: false,
@@ -28,12 +29,13 @@ impl Complete {
     }
 }
 
-impl Service for Complete {
+impl Service for CorrectSet {
     fn next_request(&mut self, _: usize, _: &mut Rng) -> Request {
-        self.requests += 1;
-        match self.requests.is_multiple_of(self.operations_per_read) {
-            true => Request::new("read", Value::Nil),
-            false => Request::new(self.add, self.requests),
+        self.request_count += 1;
+        if self.request_count.is_multiple_of(self.operations_per_read) {
+            Request::new("read", Value::Nil)
+        } else {
+            Request::new(self.add_function, self.request_count)
         }
     }
 
@@ -51,19 +53,20 @@ impl Service for Complete {
     }
 }
 
-/// A set that keeps only its four latest elements.
+/// A set that keeps only the four most recently added elements.
 #[derive(Default)]
-pub struct Forgetful {
-    requests: usize,
+pub struct LossySet {
+    request_count: usize,
     elements: Vec<Value>,
 }
 
-impl Service for Forgetful {
+impl Service for LossySet {
     fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
-        self.requests += 1;
-        match rng.one_in(2) {
-            true => Request::new("read", Value::Nil),
-            false => Request::new("add", self.requests),
+        self.request_count += 1;
+        if rng.one_in(2) {
+            Request::new("read", Value::Nil)
+        } else {
+            Request::new("add", self.request_count)
         }
     }
 

@@ -5,69 +5,69 @@ use std::collections::BTreeMap;
 use eddy::edn::Value;
 use eddy::history::Kind;
 
-use super::pool::{Pool, Rng};
+use super::pool::{KeyPool, Rng};
 use super::{Request, Service};
 
-/// Generates a transaction of 1 to 4 steps. `write` is the name of the write step.
-fn generate(pool: &mut Pool, write: &str, rng: &mut Rng) -> Request {
-    let steps = (0..=rng.below(4)).map(|_| {
-        let (f, key, value) = match rng.one_in(2) {
-            true => ("r", pool.read(rng), Value::Nil),
-            false => {
-                let (key, value) = pool.write(rng);
-                (write, key, value.into())
-            }
+/// Generates a transaction of 1 to 4 micro-operations. `write_function` is the name of a write in the history.
+fn generate_txn(pool: &mut KeyPool, write_function: &str, rng: &mut Rng) -> Request {
+    let micro_ops = (0..=rng.below(4)).map(|_| {
+        let (f, key, value) = if rng.one_in(2) {
+            ("r", pool.sample_read(rng), Value::Nil)
+        } else {
+            let (key, value) = pool.sample_write(rng);
+            (write_function, key, value.into())
         };
         Value::Vector([Value::keyword(f), key.into(), value].into())
     });
-    Request::new("txn", Value::Vector(steps.collect()))
+    Request::new("txn", Value::Vector(micro_ops.collect()))
 }
 
-/// Executes the steps of a transaction in order. `perform` takes a key and the value to write, or
-/// `nil` for a read, and returns the step's result.
-fn perform(request: &Request, mut perform: impl FnMut(u64, &Value) -> Value) -> (Kind, Value) {
-    let steps = request.argument.as_seq().unwrap_or_default().iter();
-    let steps = steps.map(|step| {
-        let Some([f, key, value]) = step.as_seq() else {
+/// Executes the micro-operations of a transaction in order. `apply_op` takes a key and the value to write, or
+/// `nil` for a read, and returns the micro-operation's result.
+fn execute_txn(request: &Request, mut apply_op: impl FnMut(u64, &Value) -> Value) -> (Kind, Value) {
+    let micro_ops = request.argument.as_seq().unwrap_or_default().iter();
+    let micro_ops = micro_ops.map(|micro_op| {
+        let Some([f, key, value]) = micro_op.as_seq() else {
             unreachable!("a step has a function, a key and a value");
         };
-        let value = perform(key.as_int().unwrap_or_default() as u64, value);
+        let value = apply_op(key.as_int().unwrap_or_default() as u64, value);
         Value::Vector([f.clone(), key.clone(), value].into())
     });
-    (Kind::Ok, Value::Vector(steps.collect()))
+    (Kind::Ok, Value::Vector(micro_ops.collect()))
 }
 
-/// Lists that transactions read and append to.
+/// A transactional store of append-only lists.
 pub struct Lists {
-    pool: Pool,
+    pool: KeyPool,
     lists: BTreeMap<u64, Vec<Value>>,
-    /// One in this many reads misses up to two of the latest elements. 0 disables stale reads.
-    stale_one_in: u64,
+    /// On average, one read out of this many omits the last one or two elements. Zero disables stale reads.
+    reads_per_stale_read: u64,
 }
 
 impl Lists {
     /// Creates empty lists.
-    pub fn new(stale_one_in: u64) -> Lists {
+    pub fn new(reads_per_stale_read: u64) -> Lists {
         Lists {
-            pool: Pool::new(10, 16),
+            pool: KeyPool::new(10, 16),
             lists: BTreeMap::new(),
-            stale_one_in,
+            reads_per_stale_read,
         }
     }
 }
 
 impl Service for Lists {
     fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
-        generate(&mut self.pool, "append", rng)
+        generate_txn(&mut self.pool, "append", rng)
     }
 
     fn apply(&mut self, _: usize, request: &Request, rng: &mut Rng) -> (Kind, Value) {
-        perform(request, |key, value| {
+        execute_txn(request, |key, value| {
             let list = self.lists.entry(key).or_default();
             if value.is_nil() {
-                let is_stale = self.stale_one_in > 0 && rng.one_in(self.stale_one_in);
-                let missed = if is_stale { 1 + rng.below(2) } else { 0 };
-                let visible_length = list.len().saturating_sub(missed as usize);
+                let is_stale =
+                    self.reads_per_stale_read > 0 && rng.one_in(self.reads_per_stale_read);
+                let omitted_count = if is_stale { 1 + rng.below(2) } else { 0 };
+                let visible_length = list.len().saturating_sub(omitted_count as usize);
                 return Value::Vector(list[..visible_length].into());
             }
             list.push(value.clone());
@@ -75,14 +75,14 @@ impl Service for Lists {
         })
     }
 
-    fn lost_one_in(&self) -> u64 {
+    fn ops_per_lost_response(&self) -> u64 {
         1000
     }
 }
 
-/// Registers that transactions read and write.
+/// A transactional store of read-write registers.
 pub struct Registers {
-    pool: Pool,
+    pool: KeyPool,
     values: BTreeMap<u64, Value>,
 }
 
@@ -90,7 +90,7 @@ impl Registers {
     /// Creates empty registers.
     pub fn new() -> Registers {
         Registers {
-            pool: Pool::new(10, 16),
+            pool: KeyPool::new(10, 16),
             values: BTreeMap::new(),
         }
     }
@@ -98,11 +98,11 @@ impl Registers {
 
 impl Service for Registers {
     fn next_request(&mut self, _: usize, rng: &mut Rng) -> Request {
-        generate(&mut self.pool, "w", rng)
+        generate_txn(&mut self.pool, "w", rng)
     }
 
     fn apply(&mut self, _: usize, request: &Request, _: &mut Rng) -> (Kind, Value) {
-        perform(request, |key, value| {
+        execute_txn(request, |key, value| {
             let register = self.values.entry(key).or_default();
             if !value.is_nil() {
                 *register = value.clone();
@@ -111,7 +111,7 @@ impl Service for Registers {
         })
     }
 
-    fn lost_one_in(&self) -> u64 {
+    fn ops_per_lost_response(&self) -> u64 {
         1000
     }
 }

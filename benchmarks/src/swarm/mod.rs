@@ -1,13 +1,12 @@
-//! Runs `eddy test NAME --swarm` on programs with known bugs, which it should find, and on correct
-//! programs, which it should accept.
+//! Checks that `eddy test NAME --swarm` finds the known bugs in flawed programs, and accepts correct programs.
 
 mod search;
 
 use anyhow::{Result, ensure};
 
 use crate::metrics::{Table, Target};
-use crate::{nodes, program};
-use search::{Shrunk, Subject};
+use crate::{nodes, program_path};
+use search::{ProgramUnderTest, ShrinkResult};
 
 /// The arguments of `nodes/flawed/raft.py` that select a flaw.
 const RAFT_FLAWS: [&str; 10] = [
@@ -26,7 +25,7 @@ const RAFT_FLAWS: [&str; 10] = [
 /// The argument that runs `raft.py` without a flaw.
 const NO_FLAW: &str = "none";
 
-/// The arguments of `nodes/flawed/node.go`, with their challenges.
+/// The arguments of `nodes/flawed/node.go` that select a flaw, each with the challenge that the flaw applies to.
 const GO_FLAWS: [(&str, &str); 4] = [
     ("unlocked-read", "2"),
     ("aliased-batch", "3c"),
@@ -34,7 +33,7 @@ const GO_FLAWS: [(&str, &str); 4] = [
     ("unseen-own-writes", "6c"),
 ];
 
-/// A commit whose `lin-kv` can serve a stale read after a leader is elected again.
+/// A commit whose `lin-kv` can serve a stale read after a leader is re-elected.
 const STALE_READ_COMMIT: &str = "e9065ed";
 
 /// The solutions, each with the challenge or workload that it is tested against.
@@ -56,34 +55,34 @@ const SOLUTIONS: [(&str, &str); 13] = [
 
 /// A flaw that a swarm found.
 struct Bug<'a> {
-    subject: &'a Subject,
+    node: &'a ProgramUnderTest,
     seed: u64,
     /// The time that the search took.
     seconds: f64,
 }
 
-/// Measures the programs with these names, or all if there are none, and adds their rows to the table. Each correct
-/// program runs for `seeds` seeds.
+/// Tests the named programs, or all programs if `names` is empty, and adds the results to the table. Each correct
+/// program is tested with `seed_count` seeds.
 ///
 /// # Errors
 ///
 /// Returns an error if a name is unknown, if Go, Python or a built program is missing, or if a
 /// swarm ends without an assessment.
-pub fn measure(table: &mut Table, names: &[String], seeds: u64) -> Result<()> {
+pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<()> {
     check_names(names)?;
     let is_selected =
         |name: &str| names.is_empty() || names.iter().any(|selected| selected == name);
 
-    let rafts = RAFT_FLAWS.into_iter().filter(|flaw| is_selected(flaw));
-    let rafts: Vec<Subject> = rafts.map(python_raft).collect::<Result<_>>()?;
-    let bugs = find_flaws(table, "Raft flaws", &rafts)?;
-    shrink_rafts(table, &bugs)?;
+    let raft_nodes = RAFT_FLAWS.into_iter().filter(|flaw| is_selected(flaw));
+    let raft_nodes: Vec<ProgramUnderTest> = raft_nodes.map(python_raft).collect::<Result<_>>()?;
+    let bugs = find_flaws(table, "Raft flaws", &raft_nodes)?;
+    shrink_raft_failures(table, &bugs)?;
 
     if is_selected(STALE_READ_COMMIT) {
         find_stale_read(table)?;
     }
 
-    let go_nodes: Vec<Subject> = GO_FLAWS
+    let go_nodes: Vec<ProgramUnderTest> = GO_FLAWS
         .into_iter()
         .filter(|(flaw, _)| is_selected(flaw))
         .map(|(flaw, challenge)| go_node(flaw, challenge))
@@ -91,17 +90,17 @@ pub fn measure(table: &mut Table, names: &[String], seeds: u64) -> Result<()> {
     find_flaws(table, "Go flaws", &go_nodes)?;
 
     if is_selected(NO_FLAW) {
-        count_false_alarms(table, &python_raft(NO_FLAW)?, seeds)?;
+        count_false_alarms(table, &python_raft(NO_FLAW)?, seed_count)?;
     }
     for (name, challenge) in SOLUTIONS {
         if is_selected(name) {
-            let solution = Subject {
+            let solution = ProgramUnderTest {
                 name: name.to_owned(),
                 challenge,
-                program: program(name)?,
+                program: program_path(name)?,
                 arguments: Vec::new(),
             };
-            count_false_alarms(table, &solution, seeds)?;
+            count_false_alarms(table, &solution, seed_count)?;
         }
     }
     Ok(())
@@ -125,22 +124,22 @@ fn check_names(names: &[String]) -> Result<()> {
     Ok(())
 }
 
-fn python_raft(flaw: &str) -> Result<Subject> {
-    Ok(Subject {
+fn python_raft(flaw: &str) -> Result<ProgramUnderTest> {
+    Ok(ProgramUnderTest {
         name: format!("raft.py {flaw}"),
         challenge: "lin-kv",
         program: nodes::find_python()?,
         // `-S` skips Python's `site` module, so that each node starts faster.
         arguments: vec![
             "-S".into(),
-            nodes::source("flawed/raft.py").into(),
+            nodes::source_path("flawed/raft.py").into(),
             flaw.into(),
         ],
     })
 }
 
-fn go_node(flaw: &str, challenge: &'static str) -> Result<Subject> {
-    Ok(Subject {
+fn go_node(flaw: &str, challenge: &'static str) -> Result<ProgramUnderTest> {
+    Ok(ProgramUnderTest {
         name: format!("node.go {flaw}"),
         challenge,
         program: nodes::build_go("flawed/node.go")?,
@@ -149,52 +148,61 @@ fn go_node(flaw: &str, challenge: &'static str) -> Result<Subject> {
 }
 
 /// Adds a row for each flawed program and one for their total. Returns the bugs that were found.
-fn find_flaws<'a>(table: &mut Table, label: &str, subjects: &'a [Subject]) -> Result<Vec<Bug<'a>>> {
+fn find_flaws<'a>(
+    table: &mut Table,
+    label: &str,
+    flawed_nodes: &'a [ProgramUnderTest],
+) -> Result<Vec<Bug<'a>>> {
     let mut bugs = Vec::new();
-    for subject in subjects {
-        let search = subject.search()?;
-        let outcome = format!("{}: {}", subject.name, search.outcome());
-        table.row(&outcome, "s", &[search.seconds], Target::None);
-        bugs.extend(search.seed_of_bug().map(|seed| Bug {
-            subject,
+    for node in flawed_nodes {
+        let search = node.search()?;
+        let summary = format!("{}: {}", node.name, search.summary());
+        table.add_row(&summary, "s", &[search.seconds], Target::None);
+        bugs.extend(search.bug_seed().map(|seed| Bug {
+            node,
             seed,
             seconds: search.seconds,
         }));
     }
-    if !subjects.is_empty() {
-        let all = Target::AtLeast(subjects.len() as f64);
-        table.row(&format!("{label} found"), "bugs", &[bugs.len() as f64], all);
+    if !flawed_nodes.is_empty() {
+        let target = Target::AtLeast(flawed_nodes.len() as f64);
+        table.add_row(
+            &format!("{label} found"),
+            "bugs",
+            &[bugs.len() as f64],
+            target,
+        );
     }
     Ok(bugs)
 }
 
-/// Adds a row for each shrunk failure. The targets apply to every failure, so they are compared
-/// with the worst results.
-fn shrink_rafts(table: &mut Table, bugs: &[Bug<'_>]) -> Result<()> {
+/// Adds a row for each shrunk failure. Every failure must meet the targets, so only the worst time and size are
+/// checked.
+fn shrink_raft_failures(table: &mut Table, bugs: &[Bug<'_>]) -> Result<()> {
     if bugs.is_empty() {
         return Ok(());
     }
-    let (mut longest, mut largest) = (0.0_f64, 0);
+    let (mut max_seconds, mut max_operations) = (0.0_f64, 0);
     for bug in bugs {
-        let Shrunk {
+        let ShrinkResult {
             seconds,
             operations,
-        } = bug.subject.shrink(bug.seed)?;
-        let label = format!("{}: shrunk to {operations} operations", bug.subject.name);
-        table.row(&label, "s", &[seconds], Target::None);
-        longest = longest.max(seconds);
-        largest = largest.max(operations);
+        } = bug.node.shrink(bug.seed)?;
+        let label = format!("{}: shrunk to {operations} operations", bug.node.name);
+        table.add_row(&label, "s", &[seconds], Target::None);
+        max_seconds = max_seconds.max(seconds);
+        max_operations = max_operations.max(operations);
     }
-    table.row(
+    table.add_row(
         "longest time to shrink a Raft failure",
         "s",
-        &[longest],
+        &[max_seconds],
         Target::AtMost(60.0),
     );
-    table.row(
+    table.add_row(
         "largest shrunk Raft failure",
         "operations",
-        &[largest as f64],
+        &[max_operations as f64],
         Target::AtMost(12.0),
     );
     Ok(())
@@ -206,32 +214,37 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
         println!("{name}: SKIPPED, because this checkout's Git history lacks that commit");
         return Ok(());
     };
-    let subject = Subject {
+    let node = ProgramUnderTest {
         name,
         challenge: "lin-kv",
         program,
         arguments: Vec::new(),
     };
-    if let [bug] = &find_flaws(table, "old stale read", &[subject])?[..] {
+    if let [bug] = &find_flaws(table, "old stale read", &[node])?[..] {
         let label = "time to find the old stale read";
-        table.row(label, "s", &[bug.seconds], Target::AtMost(30.0));
+        table.add_row(label, "s", &[bug.seconds], Target::AtMost(30.0));
     }
     Ok(())
 }
 
 /// Adds a row with the number of seeds for which a correct program fails. A swarm stops at its
 /// first failure, so a new swarm continues with the remaining seeds.
-fn count_false_alarms(table: &mut Table, subject: &Subject, seeds: u64) -> Result<()> {
-    let (mut first, mut alarms) = (1, 0);
-    while first <= seeds {
-        let Some(failure) = subject.search_seeds(first..=seeds)?.failure else {
+fn count_false_alarms(table: &mut Table, node: &ProgramUnderTest, seed_count: u64) -> Result<()> {
+    let (mut first_seed, mut false_alarms) = (1, 0);
+    while first_seed <= seed_count {
+        let Some(failure) = node.search_seeds(first_seed..=seed_count)?.failure else {
             break;
         };
         eprintln!("false alarm: {}", failure.replay);
-        alarms += 1;
-        first = failure.seed + 1;
+        false_alarms += 1;
+        first_seed = failure.seed + 1;
     }
-    let label = format!("{}: false alarms in {seeds} seeds", subject.name);
-    table.row(&label, "seeds", &[f64::from(alarms)], Target::AtMost(0.0));
+    let label = format!("{}: false alarms in {seed_count} seeds", node.name);
+    table.add_row(
+        &label,
+        "seeds",
+        &[f64::from(false_alarms)],
+        Target::AtMost(0.0),
+    );
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Runs one `eddy test NAME --swarm`, and reads its results.
+//! Runs `eddy test NAME --swarm` once, and parses the results.
 
 use std::ffi::OsString;
 use std::fs;
@@ -11,16 +11,16 @@ use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::program;
+use crate::program_path;
 
 /// Eddy's exit code for a program that fails.
 const NOT_SOLVED: i32 = 1;
 
 /// A program under test.
-pub struct Subject {
+pub struct ProgramUnderTest {
     /// The name in the table.
     pub name: String,
-    /// The challenge or workload, as `eddy test` takes it.
+    /// The challenge or workload, as an argument for `eddy test`.
     pub challenge: &'static str,
     pub program: PathBuf,
     pub arguments: Vec<OsString>,
@@ -28,7 +28,7 @@ pub struct Subject {
 
 /// The result of a swarm, as `--json` prints it.
 #[derive(Deserialize)]
-pub struct Search {
+pub struct SearchResult {
     assessment: String,
     reason: Option<String>,
     runs: u64,
@@ -48,46 +48,47 @@ pub struct Failure {
 }
 
 /// The result of shrinking a failure. If no smaller run fails, this describes the original run.
-pub struct Shrunk {
+pub struct ShrinkResult {
     pub seconds: f64,
     pub operations: u64,
 }
 
-impl Subject {
+impl ProgramUnderTest {
     /// Searches for a bug with the default budget.
-    pub fn search(&self) -> Result<Search> {
+    pub fn search(&self) -> Result<SearchResult> {
         self.search_with(&["--json"])
     }
 
     /// Searches these seeds, and stops at the first failure.
-    pub fn search_seeds(&self, seeds: RangeInclusive<u64>) -> Result<Search> {
+    pub fn search_seeds(&self, seeds: RangeInclusive<u64>) -> Result<SearchResult> {
         let seeds = format!("--seeds={}..{}", seeds.start(), seeds.end());
         self.search_with(&["--json", &seeds])
     }
 
     /// Reruns a failing seed, and shrinks the failure.
-    pub fn shrink(&self, seed: u64) -> Result<Shrunk> {
+    pub fn shrink(&self, seed: u64) -> Result<ShrinkResult> {
         let directory = temporary_directory()?;
-        let begin = Instant::now();
-        let output = self.swarm(&["--shrink", &format!("--seed={seed}")], directory.path())?;
-        let seconds = begin.elapsed().as_secs_f64();
+        let start = Instant::now();
+        let output = self.run_swarm(&["--shrink", &format!("--seed={seed}")], directory.path())?;
+        let seconds = start.elapsed().as_secs_f64();
         ensure!(
             output.status.code() == Some(NOT_SOLVED),
             "seed {seed} of {} did not fail again: {}",
             self.name,
-            describe(&output)
+            describe_output(&output)
         );
-        Ok(Shrunk {
+        Ok(ShrinkResult {
             seconds,
-            operations: operations_of_latest_run(directory.path())?,
+            operations: latest_run_operation_count(directory.path())?,
         })
     }
 
-    /// Runs a swarm. Returns an error if it neither finds a failure nor assesses the program as solved.
-    fn search_with(&self, options: &[&str]) -> Result<Search> {
-        let output = self.swarm(options, temporary_directory()?.path())?;
-        let search: Search = serde_json::from_slice(&output.stdout)
-            .with_context(|| format!("no results for {}: {}", self.name, describe(&output)))?;
+    /// Runs a swarm. Returns an error if the swarm finds no failure but does not report `solved` either.
+    fn search_with(&self, options: &[&str]) -> Result<SearchResult> {
+        let output = self.run_swarm(options, temporary_directory()?.path())?;
+        let search: SearchResult = serde_json::from_slice(&output.stdout).with_context(|| {
+            format!("no results for {}: {}", self.name, describe_output(&output))
+        })?;
         ensure!(
             search.failure.is_some() || search.assessment == "solved",
             "the swarm of {} is {}: {}",
@@ -98,8 +99,8 @@ impl Subject {
         Ok(search)
     }
 
-    fn swarm(&self, options: &[&str], directory: &Path) -> Result<Output> {
-        Command::new(program("eddy")?)
+    fn run_swarm(&self, options: &[&str], directory: &Path) -> Result<Output> {
+        Command::new(program_path("eddy")?)
             .args(["test", self.challenge, "--bin"])
             .arg(&self.program)
             .args(["--swarm", "-q"])
@@ -112,16 +113,17 @@ impl Subject {
     }
 }
 
-impl Search {
-    /// Returns the seed that showed a bug. An aborted run does not count, because a node that cannot start aborts too.
-    pub fn seed_of_bug(&self) -> Option<u64> {
+impl SearchResult {
+    /// Returns the seed that exposed a bug. An aborted run does not count, because a run also aborts if a node fails to
+    /// start.
+    pub fn bug_seed(&self) -> Option<u64> {
         let failure = self.failure.as_ref()?;
         (failure.anomalies != ["aborted"]).then_some(failure.seed)
     }
 
     /// Returns a short description of the outcome.
-    pub fn outcome(&self) -> String {
-        match (self.seed_of_bug(), &self.failure) {
+    pub fn summary(&self) -> String {
+        match (self.bug_seed(), &self.failure) {
             (Some(seed), _) => format!("found by seed {seed}"),
             (None, Some(failure)) => format!("NOT FOUND, seed {} aborted", failure.seed),
             (None, None) => format!("NOT FOUND in {} seeds", self.runs),
@@ -129,7 +131,7 @@ impl Search {
     }
 }
 
-fn describe(output: &Output) -> String {
+fn describe_output(output: &Output) -> String {
     format!(
         "eddy ended with {}\n{}{}",
         output.status,
@@ -142,8 +144,8 @@ fn temporary_directory() -> Result<tempfile::TempDir> {
     tempfile::tempdir().context("creating a temporary directory")
 }
 
-/// Returns the number of operations in the run that Eddy stored last in a working directory.
-fn operations_of_latest_run(directory: &Path) -> Result<u64> {
+/// Returns the number of operations in the most recent run stored under `directory`.
+fn latest_run_operation_count(directory: &Path) -> Result<u64> {
     let results = fs::read(directory.join("store/latest/results.json"))
         .context("reading the results of the shrunk run")?;
     let results: Value = serde_json::from_slice(&results)?;

@@ -1,5 +1,5 @@
-//! Checks that all commands that test a program run the same seeds and reach the same assessment. The deliberate
-//! differences are noted here and in `docs/eddy.md`.
+//! Checks that `eddy test`, `scorecard`, `suite` and `rank` use the same seeds and reach the same assessment. The
+//! deliberate differences between these commands are noted here and in `docs/eddy.md`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -9,9 +9,9 @@ use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
 use crate::comparing::can_simulate;
-use crate::simulated::python;
+use crate::simulated::python_path;
 
-/// A node that acknowledges every request and never talks to its peers. Its arguments select further flaws.
+/// A node that acknowledges every request and never talks to its peers. Its arguments enable additional flaws.
 const NODE: &str = r#"
 import json, sys
 for line in sys.stdin:
@@ -33,6 +33,7 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
 "#;
 
+// Each pair is a challenge name and the equivalent options for `eddy test -w`.
 const ECHO: (&str, &str) = ("1", "-w echo --node-count 1 --time-limit 10");
 const COUNTER: (&str, &str) = (
     "4",
@@ -56,7 +57,7 @@ impl TestDirectory {
     fn new() -> TestDirectory {
         let directory = tempfile::tempdir().unwrap();
         let node = directory.path().join("node");
-        fs::write(&node, format!("#!{} -S{NODE}", python().unwrap())).unwrap();
+        fs::write(&node, format!("#!{} -S{NODE}", python_path().unwrap())).unwrap();
         fs::set_permissions(node, fs::Permissions::from_mode(0o755)).unwrap();
         TestDirectory {
             directory,
@@ -64,8 +65,8 @@ impl TestDirectory {
         }
     }
 
-    /// Creates a directory in which even root cannot write to the store.
-    fn without_store() -> TestDirectory {
+    /// Creates a directory whose `store` is a regular file, so that even root cannot store a run.
+    fn with_unwritable_store() -> TestDirectory {
         let test_dir = TestDirectory::new();
         test_dir.write("store", "");
         test_dir
@@ -111,7 +112,7 @@ struct Case {
     seeds: &'static [u64],
     assessment: &'static str,
     /// The exit codes of `test N`, `scorecard`, `suite` and `test -w`.
-    codes: [i32; 4],
+    exit_codes: [i32; 4],
 }
 
 const CORRECT: Case = Case {
@@ -121,7 +122,7 @@ const CORRECT: Case = Case {
     seed_count: 2,
     seeds: &[1, 2],
     assessment: "solved",
-    codes: [0; 4],
+    exit_codes: [0; 4],
 };
 
 const CASES: [Case; 5] = [
@@ -132,11 +133,11 @@ const CASES: [Case; 5] = [
         seeds: &[2, 5],
         ..CORRECT
     },
-    // The commands differ on purpose: `-w` keeps Maelstrom's exit code, which ignores warnings.
+    // The commands differ on purpose: `test -w` exits as Maelstrom does, and Maelstrom ignores warnings.
     Case {
         flaw: "noisy",
         assessment: "not solved",
-        codes: [1, 1, 1, 0],
+        exit_codes: [1, 1, 1, 0],
         ..CORRECT
     },
     // Seed 1 is skipped, because it would not exercise a partition.
@@ -145,17 +146,17 @@ const CASES: [Case; 5] = [
         seed_count: 1,
         seeds: &[2],
         assessment: "not solved",
-        codes: [1; 4],
+        exit_codes: [1; 4],
         ..CORRECT
     },
-    // The commands differ on purpose: `suite` and `-w` keep Maelstrom's exit code for a crash.
+    // The commands differ on purpose: after a crash, `suite` and `test -w` exit with Maelstrom's code, 255.
     Case {
         test: COUNTER,
         flaw: "crashes",
         seed_count: 1,
         seeds: &[2],
         assessment: "not solved",
-        codes: [1, 1, 255, 255],
+        exit_codes: [1, 1, 255, 255],
         ..CORRECT
     },
 ];
@@ -178,38 +179,42 @@ fn commands_agree_on_seeds_assessment_and_exit_code() {
             ..TestDirectory::new()
         };
         test_dir.write("scorecard.toml", &format!("{challenge} = './node {flaw}'"));
-        let seeds = format!("--seeds {seed_count}");
+        let seeds_option = format!("--seeds {seed_count}");
         let outputs = [
-            format!("test {challenge} --bin node {seeds} --json -- {flaw}"),
-            format!("scorecard --only {challenge} {seeds} --json"),
-            format!("suite {challenge} --bin node {seeds} --json suite.json -- -- {flaw}"),
-            format!("test {options} --bin node {seeds} --json -- {flaw}"),
+            format!("test {challenge} --bin node {seeds_option} --json -- {flaw}"),
+            format!("scorecard --only {challenge} {seeds_option} --json"),
+            format!("suite {challenge} --bin node {seeds_option} --json suite.json -- -- {flaw}"),
+            format!("test {options} --bin node {seeds_option} --json -- {flaw}"),
         ]
         .map(|command| test_dir.eddy(&command));
-        assert_eq!(outputs.each_ref().map(|it| it.code), case.codes, "{name}");
+        assert_eq!(
+            outputs.each_ref().map(|output| output.code),
+            case.exit_codes,
+            "{name}"
+        );
 
         let [test, scorecard, _, workload] = &outputs;
         let suite: Json = serde_json::from_str(&test_dir.read("suite.json")).unwrap();
-        let assessed = [
+        let challenge_results = [
             &test.json()["challenges"][0],
             &scorecard.json()["challenges"][0],
             &suite[0],
         ];
-        for result in assessed {
+        for result in challenge_results {
             assert_eq!(result["status"], case.assessment, "{name}: {result}");
         }
-        for result in assessed.into_iter().chain([&workload.json()]) {
+        for result in challenge_results.into_iter().chain([&workload.json()]) {
             let runs = result["runs"].as_array().unwrap();
             let seeds: Json = runs.iter().map(|run| run["seed"].clone()).collect();
             assert_eq!(seeds, json!(case.seeds), "{name}: {result}");
         }
         assert_eq!(test_dir.read("shards.jsonl").lines().count(), 4, "{name}");
 
-        // Only challenges with several solutions have a ranking. `rank` deliberately exits with 0, because it is not a
-        // test.
+        // Only challenges with several solutions can be ranked. `rank` deliberately exits with 0, because ranking is
+        // not a pass/fail test.
         if case.test == COUNTER {
             let rank = test_dir.eddy(&format!(
-                "rank {challenge} --bin node {seeds} --json -- {flaw}"
+                "rank {challenge} --bin node {seeds_option} --json -- {flaw}"
             ));
             assert_eq!(
                 rank.json()[0]["status"][challenge],
@@ -226,7 +231,7 @@ fn unwritable_store_is_never_blamed_on_the_node() {
     if !can_simulate() {
         return;
     }
-    let test_dir = TestDirectory::without_store();
+    let test_dir = TestDirectory::with_unwritable_store();
     test_dir.write("scorecard.toml", "1 = './node'");
     for command in [
         "test 1 --bin node",
@@ -249,12 +254,12 @@ fn unwritable_store_does_not_hide_an_anomaly() {
     if !can_simulate() {
         return;
     }
-    let test_dir = TestDirectory::without_store();
+    let test_dir = TestDirectory::with_unwritable_store();
     let small_test = "--bin node --node-count 2 --rate 10 --time-limit 2 --seeds 1 --json";
     let swarm = test_dir.eddy(&format!("test 4 --swarm {small_test}"));
     let seeds = test_dir.eddy(&format!("test -w g-counter {small_test}"));
-    let found = [&swarm.json()["failure"], &seeds.json()["anomalies"][0]];
-    for (command_output, failure) in [&swarm, &seeds].into_iter().zip(found) {
+    let failures = [&swarm.json()["failure"], &seeds.json()["anomalies"][0]];
+    for (command_output, failure) in [&swarm, &seeds].into_iter().zip(failures) {
         assert_eq!(command_output.code, 1);
         assert!(
             command_output.stderr.contains("seed 1 has no report"),
@@ -269,12 +274,12 @@ fn unwritable_store_does_not_hide_an_anomaly() {
 }
 
 #[test]
-fn swarm_fails_a_cluster_that_refuses_requests_even_without_faults() {
+fn swarm_fails_if_requests_are_refused_without_faults() {
     if !can_simulate() {
         return;
     }
-    let search = "test 1 --swarm --bin node --node-count 6 --rate 20 --seeds 10 --json -- refuses-in-large-clusters";
-    let command_output = TestDirectory::new().eddy(search);
+    let arguments = "test 1 --swarm --bin node --node-count 6 --rate 20 --seeds 10 --json -- refuses-in-large-clusters";
+    let command_output = TestDirectory::new().eddy(arguments);
     assert_eq!(
         command_output.json()["assessment"],
         "not solved",
@@ -284,12 +289,12 @@ fn swarm_fails_a_cluster_that_refuses_requests_even_without_faults() {
 }
 
 #[test]
-fn faults_that_stop_nodes_remove_the_availability_requirement() {
+fn kill_and_pause_faults_disable_the_availability_requirement() {
     if !can_simulate() {
         return;
     }
     let test_dir = TestDirectory::new();
-    let replay = |arguments: &str| {
+    let replay_command = |arguments: &str| {
         let command_output = test_dir.eddy(&format!(
             "test {arguments} --bin node --seeds 1 --time-limit 1 --json -- crashes"
         ));
@@ -304,13 +309,16 @@ fn faults_that_stop_nodes_remove_the_availability_requirement() {
             .unwrap()
             .to_owned()
     };
-    assert!(replay("2 --swarm").contains("--availability total"));
+    assert!(replay_command("2 --swarm").contains("--availability total"));
     for arguments in [
         "2 --swarm --nemesis kill",
         "6c --swarm --nemesis pause",
         "2 --nemesis kill",
     ] {
-        assert!(!replay(arguments).contains("--availability"), "{arguments}");
+        assert!(
+            !replay_command(arguments).contains("--availability"),
+            "{arguments}"
+        );
     }
-    assert!(replay("2 --nemesis kill --availability 0.5").contains("--availability 0.5"));
+    assert!(replay_command("2 --nemesis kill --availability 0.5").contains("--availability 0.5"));
 }

@@ -3,22 +3,22 @@
 use std::fmt::Write as _;
 use std::process::Stdio;
 
-use crate::console::json;
-use crate::processes::{Eddy, Finished};
+use crate::console::parse_json;
+use crate::processes::{Eddy, ProcessOutput};
 
-const VALID: &str = "{:type :invoke, :process 0, :f :enqueue, :value 1}
+const VALID_HISTORY: &str = "{:type :invoke, :process 0, :f :enqueue, :value 1}
                      {:type :ok, :process 0, :f :enqueue, :value 1}";
 
-const INVALID: &str = r#"[{"type": "invoke", "process": 0, "f": "dequeue", "value": null},
+const INVALID_HISTORY: &str = r#"[{"type": "invoke", "process": 0, "f": "dequeue", "value": null},
                           {"type": "ok", "process": 0, "f": "dequeue", "value": 7}]"#;
 
 #[test]
-fn histories_are_checked_separately_and_the_worst_verdict_counts() {
+fn multiple_histories_yield_the_worst_verdict() {
     let eddy = Eddy::new();
     let write =
         |name: &str, text: &str| std::fs::write(eddy.path(name), text).expect("it is written");
-    write("valid.edn", VALID);
-    write("invalid.json", INVALID);
+    write("valid.edn", VALID_HISTORY);
+    write("invalid.json", INVALID_HISTORY);
     write("notes.txt", "hello\n");
     eddy.run("check --model queue valid.edn")
         .expect(0, &["valid.edn: valid (queue, 1 operation)"]);
@@ -46,12 +46,12 @@ fn histories_are_checked_separately_and_the_worst_verdict_counts() {
     );
     eddy.run("check --model heap valid.edn")
         .expect(254, &["did you mean"]);
-    let transactions = "--model list-append (or rw-register) --consistency strict-serializable";
+    let expected_hint = "--model list-append (or rw-register) --consistency strict-serializable";
     eddy.run("check --model strict-serializable valid.edn")
-        .expect(254, &[transactions]);
+        .expect(254, &[expected_hint]);
 
     let output = eddy.run("check --model queue valid.edn invalid.json --json");
-    let results = json(&output.text);
+    let results = parse_json(&output.text);
     assert_eq!(
         (output.code, &results["verdict"]),
         (Some(1), &"invalid".into())
@@ -63,7 +63,7 @@ fn histories_are_checked_separately_and_the_worst_verdict_counts() {
 }
 
 #[test]
-fn options_define_the_meaning_of_fields_and_answers() {
+fn field_and_answer_options_control_parsing() {
     let eddy = Eddy::new();
     let text = r#"{"client": 0, "op": "lock", "room": "a", "result": "yep", "start": 1, "end": 2}
                   {"client": 1, "op": "lock", "room": "b", "result": "yep", "start": 3, "end": 4}
@@ -92,7 +92,7 @@ fn options_define_the_meaning_of_fields_and_answers() {
 }
 
 #[test]
-fn printed_dialect_satisfies_strict() {
+fn printed_dialect_options_satisfy_strict_mode() {
     let eddy = Eddy::new();
     let text = r#"{"client": 0, "op": "credit", "amount": 5, "status": "OK", "start": 1, "end": 2}
                   {"client": 1, "op": "get", "result": 5, "status": "OK", "start": 3, "end": 4}"#;
@@ -106,7 +106,7 @@ fn printed_dialect_satisfies_strict() {
 }
 
 #[test]
-fn order_and_consistency_are_honored() {
+fn order_and_consistency_options_are_honored() {
     let eddy = Eddy::new();
     let text = r#"{"time": 1, "type": "invoke", "process": 0, "f": "dequeue"}
                   {"time": 5, "type": "ok", "process": 0, "value": 1}
@@ -129,7 +129,7 @@ fn order_and_consistency_are_honored() {
 }
 
 #[test]
-fn history_comes_from_standard_input() {
+fn history_can_be_read_from_stdin() {
     let eddy = Eddy::new();
     let mut command = eddy.command("check --model queue -");
     command
@@ -138,10 +138,10 @@ fn history_comes_from_standard_input() {
         .stderr(Stdio::piped());
     let mut child = command.spawn().expect("eddy can be run");
     let mut input = child.stdin.take().expect("it is piped");
-    std::io::Write::write_all(&mut input, INVALID.as_bytes()).expect("eddy reads");
+    std::io::Write::write_all(&mut input, INVALID_HISTORY.as_bytes()).expect("eddy reads");
     drop(input);
     let output = child.wait_with_output().expect("eddy ends");
-    Finished::from(output).expect(1, &["-: invalid"]);
+    ProcessOutput::from(output).expect(1, &["-: invalid"]);
 }
 
 /// Sixty strings are appended concurrently, and the read returns an impossible value. An exhaustive search would take
@@ -149,22 +149,22 @@ fn history_comes_from_standard_input() {
 #[test]
 fn timeout_reports_the_keys_decided_so_far() {
     let mut text = String::new();
-    let mut entry = |kind: &str, process: usize, f: &str, key: usize, value: &str| {
+    let mut push_entry = |kind: &str, process: usize, f: &str, key: usize, value: &str| {
         writeln!(
             text,
             "{{:type :{kind} :process {process} :f :{f} :value [{key} {value}]}}"
         )
         .expect("it fits");
     };
-    entry("invoke", 0, "put", 1, "\"a\"");
-    entry("ok", 0, "put", 1, "\"a\"");
+    push_entry("invoke", 0, "put", 1, "\"a\"");
+    push_entry("ok", 0, "put", 1, "\"a\"");
     for kind in ["invoke", "ok"] {
         for process in 0..60 {
-            entry(kind, process, "append", 2, &format!("\"{process} \""));
+            push_entry(kind, process, "append", 2, &format!("\"{process} \""));
         }
     }
-    entry("invoke", 0, "get", 2, "nil");
-    entry("ok", 0, "get", 2, "\"0 1 2 3 4 5 6 7 8 9 0 \"");
+    push_entry("invoke", 0, "get", 2, "nil");
+    push_entry("ok", 0, "get", 2, "\"0 1 2 3 4 5 6 7 8 9 0 \"");
     let eddy = Eddy::new();
     std::fs::write(eddy.path("hard.edn"), text).expect("it is written");
     eddy.run("check --model string-kv --timeout 0.5 hard.edn hard.edn")

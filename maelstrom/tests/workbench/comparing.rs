@@ -7,10 +7,10 @@ use std::process::Command;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use crate::simulated::python;
+use crate::simulated::python_path;
 
-/// A broadcast node that sends each value to all other nodes once, so that a partition loses it.
-const WITHOUT_RETRIES: &str = r#"
+/// A broadcast node that sends each value to all other nodes only once, so values are lost during a partition.
+const NO_RETRY_NODE: &str = r#"
 import json, sys
 values = []
 for line in sys.stdin:
@@ -29,8 +29,8 @@ for line in sys.stdin:
         send(message["src"], {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **extra})
 "#;
 
-/// An echo node. With the argument `noisy` it also writes a line that is not a message, which proves a bug.
-const ECHO: &str = r#"#!/usr/bin/env python3
+/// An echo node. With the argument `noisy`, it also prints a non-message line to stdout, which Eddy treats as a bug.
+const ECHO_NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 for line in sys.stdin:
     message = json.loads(line)
@@ -42,8 +42,8 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// A node whose ids are unique if the nodes start at different times.
-const IDS_FROM_START_TIME: &str = r#"#!/usr/bin/env python3
+/// A node whose IDs are unique if the nodes start at different times.
+const START_TIME_ID_NODE: &str = r#"#!/usr/bin/env python3
 import json, sys, time
 start = time.time_ns()
 for count, line in enumerate(sys.stdin):
@@ -55,7 +55,7 @@ for count, line in enumerate(sys.stdin):
 "#;
 
 /// A node that sends 2,000 messages to n0 for each request.
-const WASTEFUL: &str = r#"
+const WASTEFUL_NODE: &str = r#"
 import json, sys
 for line in sys.stdin:
     if "msg_id" not in line:
@@ -70,9 +70,9 @@ for line in sys.stdin:
 "#;
 
 /// A node that makes a system call that the simulator does not support.
-const UNSUPPORTED: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
+const UNSUPPORTED_SYSCALL_NODE: &str = "#!/usr/bin/env python3\nimport os\nos.chroot('missing')\n";
 
-/// A stand-in for Maelstrom that reports a valid run of 3d with 24 messages per operation.
+/// A stand-in for Maelstrom that reports a valid run of challenge 3d with 24 messages per operation.
 const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 run=store/broadcast/run$$
 mkdir -p $run
@@ -83,16 +83,20 @@ rm -f store/latest
 ln -s broadcast/run$$ store/latest
 "#;
 
-pub(crate) fn test_directory() -> TempDir {
+/// Creates a temporary directory that contains the node scripts above and the fake Maelstrom.
+pub(crate) fn create_test_directory() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     // Broadcast runs start 25 nodes, so start Python without wrapper scripts and site packages.
-    let with_fast_python = |script| format!("#!{} -S{script}", python().unwrap_or("python3"));
+    let with_fast_python = |script| format!("#!{} -S{script}", python_path().unwrap_or("python3"));
     for (name, text) in [
-        ("maelstrom-broadcast", &*with_fast_python(WITHOUT_RETRIES)),
-        ("maelstrom-echo", ECHO),
-        ("ids", IDS_FROM_START_TIME),
-        ("wasteful/maelstrom-broadcast", &with_fast_python(WASTEFUL)),
-        ("maelstrom-kafka", UNSUPPORTED),
+        ("maelstrom-broadcast", &*with_fast_python(NO_RETRY_NODE)),
+        ("maelstrom-echo", ECHO_NODE),
+        ("ids", START_TIME_ID_NODE),
+        (
+            "wasteful/maelstrom-broadcast",
+            &with_fast_python(WASTEFUL_NODE),
+        ),
+        ("maelstrom-kafka", UNSUPPORTED_SYSCALL_NODE),
         ("maelstrom", FAKE_MAELSTROM),
     ] {
         let path = directory.path().join(name);
@@ -103,8 +107,8 @@ pub(crate) fn test_directory() -> TempDir {
     directory
 }
 
-/// Runs Eddy, checks its exit code, and returns its standard output, or its standard error after a usage error.
-pub(crate) fn eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
+/// Runs Eddy and asserts its exit code. Returns stderr after a usage error (code 254), and stdout otherwise.
+pub(crate) fn run_eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(arguments.split(' '))
         .current_dir(dir.path())
@@ -112,18 +116,20 @@ pub(crate) fn eddy(dir: &TempDir, arguments: &str, code: i32) -> String {
         .env("MAELSTROM_SKIP_CHECKS", "1")
         .output()
         .unwrap();
-    let [stdout, stderr] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    let [stdout, stderr] =
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert_eq!(output.status.code(), Some(code), "{stdout}{stderr}");
     if code == 254 { stderr } else { stdout }
 }
 
+/// Returns whether this machine can simulate Python nodes. If not, reports the test as skipped.
 pub(crate) fn can_simulate() -> bool {
-    let is_possible =
-        python().is_some() && eddy_bench::host::SupervisedHost::check_available().is_ok();
-    if !is_possible {
+    let is_supported =
+        python_path().is_some() && eddy_bench::host::SupervisedHost::check_available().is_ok();
+    if !is_supported {
         eddy_bench::skip::skipped("python3, or ptrace on Linux");
     }
-    is_possible
+    is_supported
 }
 
 #[test]
@@ -131,15 +137,15 @@ fn node_without_retries_solves_3b_but_not_3c() {
     if !can_simulate() {
         return;
     }
-    let dir = test_directory();
-    let card = eddy(&dir, "scorecard --only 3b,3c,4 --seeds 1 --json", 1);
-    let card: Json = serde_json::from_str(&card).unwrap();
-    let rows = card["challenges"].as_array().unwrap();
+    let dir = create_test_directory();
+    let scorecard = run_eddy(&dir, "scorecard --only 3b,3c,4 --seeds 1 --json", 1);
+    let scorecard: Json = serde_json::from_str(&scorecard).unwrap();
+    let rows = scorecard["challenges"].as_array().unwrap();
     let statuses: Vec<&Json> = rows.iter().map(|row| &row["status"]).collect();
     assert_eq!(
         statuses,
         ["solved", "not solved", "not attempted"],
-        "{card:#}"
+        "{scorecard:#}"
     );
     assert!(rows[0]["metrics"]["msgs/op"]["ours"].as_f64().unwrap() > 0.0);
     assert!(!dir.path().join("store").exists());
@@ -151,22 +157,22 @@ fn simulated_nodes_have_different_start_times() {
         return;
     }
     let test = "test --simulate -w unique-ids --bin ./ids --node-count 3 --time-limit 2 --rate 20 --seed 1";
-    let output = eddy(&test_directory(), test, 0);
+    let output = run_eddy(&create_test_directory(), test, 0);
     assert!(output.contains("VALID"), "{output}");
 }
 
 #[test]
-fn program_that_cannot_be_simulated_is_inconclusive_after_one_run() {
+fn unsupported_syscall_is_inconclusive_after_one_run() {
     if !can_simulate() {
         return;
     }
-    let card = eddy(
-        &test_directory(),
+    let scorecard = run_eddy(
+        &create_test_directory(),
         "scorecard --only 5a --seeds 1000 --json",
         1,
     );
-    let row = &serde_json::from_str::<Json>(&card).unwrap()["challenges"][0];
-    assert_eq!(row["status"], "inconclusive", "{card}");
+    let row = &serde_json::from_str::<Json>(&scorecard).unwrap()["challenges"][0];
+    assert_eq!(row["status"], "inconclusive", "{scorecard}");
     assert_eq!(row["runs"].as_array().unwrap().len(), 1);
     let reason = row["reason"].as_str().unwrap();
     assert!(
@@ -177,29 +183,29 @@ fn program_that_cannot_be_simulated_is_inconclusive_after_one_run() {
 }
 
 #[test]
-fn scorecard_gives_up_far_above_the_limit_on_messages() {
+fn scorecard_aborts_when_message_limit_is_far_exceeded() {
     if !can_simulate() {
         return;
     }
-    let card = eddy(
-        &test_directory(),
+    let scorecard = run_eddy(
+        &create_test_directory(),
         "scorecard wasteful --only 3d --seeds 1 --json",
         1,
     );
-    let row = &serde_json::from_str::<Json>(&card).unwrap()["challenges"][0];
-    assert_eq!(row["status"], "not solved", "{card}");
+    let row = &serde_json::from_str::<Json>(&scorecard).unwrap()["challenges"][0];
+    assert_eq!(row["status"], "not solved", "{scorecard}");
     let reason = row["reason"].as_str().unwrap();
     assert!(reason.contains("more than 200,000 messages"), "{reason}");
 }
 
 #[test]
-fn simulated_suite_is_reproducible_and_its_traffic_shows_the_lost_values() {
+fn simulated_suite_is_reproducible_and_traffic_report_shows_lost_values() {
     if !can_simulate() {
         return;
     }
-    let dir = test_directory();
-    let metrics = || {
-        eddy(
+    let dir = create_test_directory();
+    let measure = || {
+        run_eddy(
             &dir,
             "suite 3c --bin maelstrom-broadcast --bench simulated --seeds 1 --json out.json",
             1,
@@ -207,10 +213,10 @@ fn simulated_suite_is_reproducible_and_its_traffic_shows_the_lost_values() {
         let rows = fs::read_to_string(dir.path().join("out.json")).unwrap();
         serde_json::from_str::<Json>(&rows).unwrap()[0]["runs"][0]["figures"].take()
     };
-    let first = metrics();
-    assert!(first["lost-count"].as_f64().unwrap() > 0.0);
-    assert_eq!(first, metrics());
-    let report = eddy(&dir, "traffic", 0);
+    let first_metrics = measure();
+    assert!(first_metrics["lost-count"].as_f64().unwrap() > 0.0);
+    assert_eq!(first_metrics, measure());
+    let report = run_eddy(&dir, "traffic", 0);
     assert!(report.contains("never reached every node"), "{report}");
     assert!(
         report.ends_with("\"retry\" in challenges/broadcast/README.md\n"),
@@ -219,9 +225,9 @@ fn simulated_suite_is_reproducible_and_its_traffic_shows_the_lost_values() {
 }
 
 #[test]
-fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
-    let dir = test_directory();
-    let card = eddy(
+fn scorecard_and_ranking_enforce_limits_for_maelstrom_runs() {
+    let dir = create_test_directory();
+    let scorecard = run_eddy(
         &dir,
         "scorecard --only 3d,3e --bench maelstrom --markdown",
         1,
@@ -231,15 +237,15 @@ fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
         "| 3e broadcast | ❌ not solved |",
         "limit of 20",
     ] {
-        assert!(card.contains(part), "{card}");
+        assert!(scorecard.contains(part), "{scorecard}");
     }
-    let table = eddy(
+    let table = run_eddy(
         &dir,
         "rank 3d --bin maelstrom-broadcast --bench maelstrom --seeds 1",
         0,
     );
-    let users_row = table.lines().find(|line| line.starts_with('→')).unwrap();
-    let cells: Vec<&str> = users_row.split_whitespace().collect();
+    let user_row = table.lines().find(|line| line.starts_with('→')).unwrap();
+    let cells: Vec<&str> = user_row.split_whitespace().collect();
     assert_eq!(
         cells,
         ["→", "maelstrom-broadcast", "24.00", "175", "211", "✓", "✗"]
@@ -253,8 +259,8 @@ fn scorecard_and_ranking_apply_the_limits_on_maelstrom() {
 }
 
 #[test]
-fn bad_arguments_are_refused_with_what_was_expected() {
-    let dir = test_directory();
+fn invalid_arguments_are_rejected_with_a_hint() {
+    let dir = create_test_directory();
     for (arguments, expected) in [
         ("scorecard --only 4", "there is no program"),
         ("scorecard maelstrom-broadcast", "is not a directory"),
@@ -288,7 +294,7 @@ fn bad_arguments_are_refused_with_what_was_expected() {
         ("rank broadcast --bin nowhere", "cannot run nowhere"),
         ("traffic", "there is no run at store/latest"),
     ] {
-        let error = eddy(&dir, arguments, 254);
+        let error = run_eddy(&dir, arguments, 254);
         assert!(error.contains(expected), "{arguments}: {error}");
     }
 }

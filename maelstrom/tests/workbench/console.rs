@@ -1,20 +1,20 @@
-//! Tests the command line's behavior on a full disk, its help, and the commands that read stored runs.
+//! Tests the command-line interface: behavior on a full disk, help texts, and the commands that read stored runs.
 
 use std::process::{Command, Stdio};
 
 use serde_json::Value as Json;
 
-use crate::processes::{Eddy, Finished};
+use crate::processes::{Eddy, ProcessOutput};
 
-pub(super) fn json(text: &str) -> Json {
+pub(super) fn parse_json(text: &str) -> Json {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error} in {text}"))
 }
 
 #[test]
-fn full_disk_loses_files_but_not_the_verdict() {
+fn verdict_is_printed_even_if_the_disk_is_full() {
     let eddy = Eddy::new();
     let run = eddy.command("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100 -q");
-    // Limit files to 2 KiB. Eddy inherits the ignored SIGXFSZ, so a write beyond the limit fails instead of killing it.
+    // Limit files to 2 KiB. SIGXFSZ stays ignored across `exec`, so an oversized write fails instead of killing Eddy.
     let script = "trap '' XFSZ; ulimit -f 4; exec \"$0\" \"$@\"";
     let output = Command::new("/bin/sh")
         .args(["-c", script])
@@ -23,8 +23,8 @@ fn full_disk_loses_files_but_not_the_verdict() {
         .current_dir(eddy.path("."))
         .output()
         .expect("a shell runs");
-    let finished = Finished::from(output);
-    finished.expect(
+    let result = ProcessOutput::from(output);
+    result.expect(
         0,
         &[
             "warning: not written: store/echo/",
@@ -32,49 +32,56 @@ fn full_disk_loses_files_but_not_the_verdict() {
             "looks good",
         ],
     );
-    let position = |text| finished.text.find(text).expect("the text is printed");
+    let position = |text| result.text.find(text).expect("the text is printed");
     assert!(
         position("looks good") < position("a report is missing"),
         "the verdict does not wait for the pages: {}",
-        finished.text
+        result.text
     );
 }
 
 #[test]
-fn earlier_runs_are_analyzed_compared_and_listed() {
+fn stored_runs_can_be_analyzed_compared_and_listed() {
     let eddy = Eddy::new();
     let echo = "test -w echo --bin NODE --node-count 2 --time-limit 1 --seed 7 --quiet";
     eddy.run(&format!("{echo} --rate 20 --junit a.xml"))
         .expect(0, &["seed 7: echo, 2 nodes, 2 clients"]);
-    let a = eddy.path("store/latest").canonicalize().expect("a run");
+    let first_run = eddy.path("store/latest").canonicalize().expect("a run");
     eddy.run(&format!("{echo} --rate 40 --junit b.xml -- extra"))
         .expect(1, &["INVALID", "next:   eddy workloads echo"]);
-    let junit = |name: &str| std::fs::read_to_string(eddy.path(name)).expect("JUnit is written");
-    assert!(junit("a.xml").contains("name=\"seed 7\""));
-    assert!(junit("b.xml").contains("<failure message=\"Invalid: "));
+    let read_junit =
+        |name: &str| std::fs::read_to_string(eddy.path(name)).expect("JUnit is written");
+    assert!(read_junit("a.xml").contains("name=\"seed 7\""));
+    assert!(read_junit("b.xml").contains("<failure message=\"Invalid: "));
 
     assert_complete_results(&eddy);
-    // Per-key results are stored like this, and must not be mistaken for runs.
-    let key_directory = a.join("independent/0");
+    // Per-key results are stored in subdirectories like this one, which must not be mistaken for runs.
+    let key_directory = first_run.join("independent/0");
     std::fs::create_dir_all(&key_directory).expect("a directory can be made");
-    std::fs::copy(a.join("history.edn"), key_directory.join("history.edn"))
-        .expect("a history is copied");
-    let a = a.display();
-    eddy.run(&format!("analyze {a}"))
+    std::fs::copy(
+        first_run.join("history.edn"),
+        key_directory.join("history.edn"),
+    )
+    .expect("a history is copied");
+    let first_run = first_run.display();
+    eddy.run(&format!("analyze {first_run}"))
         .expect(0, &["VALID", "2 nodes"]);
-    eddy.run(&format!("analyze {a}/history.jsonl"))
+    eddy.run(&format!("analyze {first_run}/history.jsonl"))
         .expect(0, &["VALID"]);
-    eddy.run(&format!("analyze {a} -w kafka"))
+    eddy.run(&format!("analyze {first_run} -w kafka"))
         .expect(254, &["is a run of echo, not of kafka"]);
-    eddy.run(&format!("analyze {a}/history.txt"))
+    eddy.run(&format!("analyze {first_run}/history.txt"))
         .expect(254, &["pass the run's directory", "history.edn"]);
-    std::fs::copy(format!("{a}/history.edn"), eddy.path("loose.edn")).expect("a history is copied");
+    std::fs::copy(format!("{first_run}/history.edn"), eddy.path("loose.edn"))
+        .expect("a history is copied");
     eddy.run("analyze loose.edn")
         .expect(254, &["name it with -w, one of broadcast, echo"]);
     eddy.run("analyze store")
         .expect(254, &["store is a store with 2 runs", "store/echo/"]);
 
-    let comparison = eddy.run(&format!("compare {a} store/latest --html compare.html"));
+    let comparison = eddy.run(&format!(
+        "compare {first_run} store/latest --html compare.html"
+    ));
     comparison.expect(0, &["valid", "INVALID", "rate", "20", "40", "ok-fraction"]);
     assert!(
         !comparison.text.contains("concurrency"),
@@ -97,8 +104,11 @@ fn assert_complete_results(eddy: &Eddy) {
     assert!(text.contains("no echo succeeded"), "{text}");
     let warning = &results["warnings"][0];
     assert_eq!(warning["kind"], "malformed-reply");
-    let first = warning["first"].as_str().expect("a text");
-    assert!(first.contains("unexpected field surprise"), "{first}");
+    let first_example = warning["first"].as_str().expect("a text");
+    assert!(
+        first_example.contains("unexpected field surprise"),
+        "{first_example}"
+    );
     assert_eq!(results["figures"]["ok-fraction"], 0.0);
     assert_eq!(results["latencies"]["unit"], "ms");
     let page = results["page"].as_str().expect("a path");
@@ -111,7 +121,7 @@ fn assert_complete_results(eddy: &Eddy) {
 }
 
 #[test]
-fn custom_suite_runs_with_its_targets() {
+fn custom_suite_is_checked_against_its_targets() {
     let eddy = Eddy::new();
     let node = eddy
         .command("NODE")
@@ -130,7 +140,7 @@ fn custom_suite_runs_with_its_targets() {
     let run = eddy.run("suite --file mine.toml mine --json out.json --junit out.xml");
     run.expect(1, &["mine ", "mine-missed", "NOT MET"]);
     let rows = std::fs::read_to_string(eddy.path("out.json")).expect("JSON is written");
-    let rows = json(&rows);
+    let rows = parse_json(&rows);
     assert_eq!([&rows[0]["met"], &rows[1]["met"]], [true, false]);
     let junit = std::fs::read_to_string(eddy.path("out.xml")).expect("JUnit is written");
     assert!(junit.contains("tests=\"2\" failures=\"1\""), "{junit}");
@@ -174,7 +184,7 @@ fn help_lists_workloads_and_shows_examples() {
 }
 
 #[test]
-fn missing_store_is_explained() {
+fn missing_store_has_a_helpful_error() {
     let eddy = Eddy::new();
     for command in ["serve", "list"] {
         eddy.run(command)
@@ -183,7 +193,7 @@ fn missing_store_is_explained() {
 }
 
 #[test]
-fn nodes_of_the_demonstration_run_from_eddy_itself() {
+fn node_subcommand_runs_a_built_in_demo_node() {
     let eddy = Eddy::new();
     let mut command = eddy.command("node fixed-broadcast");
     let mut node = command
@@ -196,11 +206,11 @@ fn nodes_of_the_demonstration_run_from_eddy_itself() {
     std::io::Write::write_all(&mut stdin, format!("{init}\n").as_bytes()).expect("the node reads");
     drop(stdin);
     let output = node.wait_with_output().expect("the node ends");
-    Finished::from(output).expect(0, &["init_ok"]);
+    ProcessOutput::from(output).expect(0, &["init_ok"]);
 }
 
 #[test]
-fn run_has_a_verdict_with_extreme_nemesis_intervals() {
+fn extreme_nemesis_intervals_still_yield_a_verdict() {
     let test = "test -w echo --bin NODE --node-count 2 --time-limit 1 --nemesis partition";
     let run = |interval| Eddy::new().run(&format!("{test} --nemesis-interval {interval}"));
     run("1e19").expect(0, &["looks good"]);

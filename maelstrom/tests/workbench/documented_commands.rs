@@ -1,9 +1,9 @@
-//! Checks that every `eddy` and `make` command in the README, the lessons and the first pages of the manual is
-//! accepted.
+//! Checks that the `eddy` and `make` commands in the documentation are valid. This covers the README, the lessons and
+//! the introductory pages of the manual.
 //!
-//! Eddy runs against nodes that exit immediately, so a test ends as soon as its options have been validated. Make only
-//! prints its recipes, and any `eddy` commands in them are checked in the same way. The book's tests cover `make
-//! lesson-NAME`.
+//! Eddy runs against nodes that exit immediately, so a test ends as soon as its options have been validated. `make`
+//! runs with `--dry-run`, and any `eddy` commands that it prints are checked in the same way. The book's tests cover
+//! `make lesson-NAME`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,7 +14,7 @@ use std::process::{Command, Output};
 use eddy_bench::skip::skipped;
 use tempfile::TempDir;
 
-/// The pages that are checked besides the lessons.
+/// The pages to check in addition to the lessons.
 const PAGES: [&str; 4] = [
     "README.md",
     "docs/basics.md",
@@ -25,8 +25,8 @@ const PAGES: [&str; 4] = [
 /// Eddy's exit code for bad arguments.
 const USAGE_ERROR: i32 = 254;
 
-/// The commands that are actually run, because they need no stored runs and terminate on their own. Other commands only
-/// have their arguments parsed.
+/// The subcommands that are actually run, because they need no stored runs and terminate on their own. For all other
+/// subcommands, only the arguments are parsed.
 const EXECUTED_COMMANDS: [&str; 7] = [
     "anomalies",
     "new",
@@ -37,13 +37,13 @@ const EXECUTED_COMMANDS: [&str; 7] = [
     "workloads",
 ];
 
-fn root() -> &'static Path {
+fn repository_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
 /// Returns the names of the challenges, which are also the names of their binaries.
-fn challenges() -> Vec<String> {
-    fs::read_dir(root().join("challenges"))
+fn challenge_names() -> Vec<String> {
+    fs::read_dir(repository_root().join("challenges"))
         .unwrap()
         .map(|entry| entry.unwrap())
         .filter(|entry| entry.path().join("src/main.rs").exists())
@@ -51,11 +51,11 @@ fn challenges() -> Vec<String> {
         .collect()
 }
 
-fn built_programs() -> &'static Path {
+fn build_directory() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_eddy")).parent().unwrap()
 }
 
-/// Returns the `eddy` and `make` commands in a shell line, without a prompt, comments and pipes.
+/// Returns the `eddy` and `make` commands in a shell line, with the prompt, comments and pipes removed.
 fn commands_in_line(line: &str) -> impl Iterator<Item = String> {
     let line = line.trim().trim_start_matches("$ ");
     let line = line.split(" #").next().unwrap_or_default();
@@ -82,16 +82,16 @@ fn commands_in_page(page: &str) -> Vec<String> {
     commands
 }
 
-/// A directory with Eddy, and a stand-in for each solution and for the reader's program.
+/// A temporary directory that contains Eddy, a stub for each solution, and a stub for the user's program.
 struct Sandbox(TempDir);
 
 impl Sandbox {
-    /// Returns `None` unless the solutions are built, as they are in `make test`.
+    /// Returns `None` unless the solutions have been built, which `make test` does.
     fn new() -> Option<Sandbox> {
-        let solutions = challenges();
+        let solutions = challenge_names();
         if !solutions
             .iter()
-            .all(|it| built_programs().join(it).is_file())
+            .all(|solution| build_directory().join(solution).is_file())
         {
             skipped("the commands of the docs need `cargo build --workspace --bins`");
             return None;
@@ -118,12 +118,12 @@ impl Sandbox {
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
 
-    fn shell(&self, directory: &Path, command: &str) -> Output {
+    fn run_shell(&self, directory: &Path, command: &str) -> Output {
         Command::new("sh")
             .args(["-c", command])
             .current_dir(directory)
             .env("SANDBOX", self.0.path())
-            .env("BUILT", built_programs())
+            .env("BUILT", build_directory())
             .env_remove("MAELSTROM")
             // Do not inherit the variables of an outer make.
             .env_remove("MAKEFLAGS")
@@ -131,7 +131,7 @@ impl Sandbox {
             .unwrap()
     }
 
-    /// Returns the error message if a command is refused.
+    /// Checks one command. Returns the error message if the command is rejected.
     fn check(&self, command: &str) -> Result<(), String> {
         match command.split_once(' ') {
             Some(("make", arguments)) => self.check_make(arguments),
@@ -141,7 +141,7 @@ impl Sandbox {
     }
 
     fn check_make(&self, arguments: &str) -> Result<(), String> {
-        let output = self.shell(root(), &format!("make --dry-run {arguments}"));
+        let output = self.run_shell(repository_root(), &format!("make --dry-run {arguments}"));
         if !output.status.success() {
             return Err(String::from_utf8_lossy(&output.stderr).into_owned());
         }
@@ -155,7 +155,7 @@ impl Sandbox {
         let words: Vec<&str> = arguments.split_whitespace().collect();
         let has_word = |word| words.contains(&word);
         let program = words.iter().skip_while(|word| **word != "--bin").nth(1);
-        // Prose often mentions an incomplete command, which cannot be run, as in `eddy new` or `eddy test --swarm`.
+        // Prose often mentions an incomplete command that cannot be run, such as `eddy new` or `eddy test --swarm`.
         let is_complete = words.get(1).is_some_and(|word| !word.starts_with('-'))
             || has_word("--lang")
             || program.is_some();
@@ -164,7 +164,7 @@ impl Sandbox {
         let should_run =
             EXECUTED_COMMANDS.contains(&words[0]) && is_complete && !is_endless && !needs_maelstrom;
 
-        // `eddy new` needs a directory without the reader's program.
+        // `eddy new` needs a directory that does not already contain the user's program.
         let directory = self.0.path().join("work");
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir(&directory).unwrap();
@@ -181,14 +181,14 @@ impl Sandbox {
             Some((options, rest)) => format!("{options} {extra_arguments} -- {rest}"),
             None => format!("{arguments} {extra_arguments}"),
         };
-        let output = self.shell(
+        let output = self.run_shell(
             &directory,
             &format!("../target/release/eddy {arguments} </dev/null"),
         );
 
-        let rejected = self.0.path().join("rejected");
-        if let Ok(error) = fs::read_to_string(&rejected) {
-            fs::remove_file(rejected).unwrap();
+        let rejection_file = self.0.path().join("rejected");
+        if let Ok(error) = fs::read_to_string(&rejection_file) {
+            fs::remove_file(rejection_file).unwrap();
             return Err(error);
         }
         let error = String::from_utf8_lossy(&output.stderr);
@@ -201,33 +201,33 @@ impl Sandbox {
 }
 
 #[test]
-fn commands_of_the_readme_and_the_lessons_are_accepted() {
+fn documented_commands_are_accepted() {
     let Some(sandbox) = Sandbox::new() else {
         return;
     };
-    let lessons = challenges()
+    let lessons = challenge_names()
         .into_iter()
         .map(|challenge| format!("challenges/{challenge}/README.md"));
     let mut pages_by_command = BTreeMap::new();
     for page in PAGES.map(str::to_owned).into_iter().chain(lessons) {
-        let text = fs::read_to_string(root().join(&page)).unwrap();
+        let text = fs::read_to_string(repository_root().join(&page)).unwrap();
         for command in commands_in_page(&text) {
             pages_by_command.insert(command, page.clone());
         }
     }
     assert!(pages_by_command.len() > 50, "{pages_by_command:#?}");
-    let refused: Vec<String> = pages_by_command
+    let failures: Vec<String> = pages_by_command
         .iter()
         .filter_map(|(command, page)| {
             let error = sandbox.check(command).err()?;
             Some(format!("{page}: {command}\n{error}"))
         })
         .collect();
-    assert!(refused.is_empty(), "{}", refused.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
-fn mistakes_in_commands_are_found() {
+fn invalid_commands_are_detected() {
     let Some(sandbox) = Sandbox::new() else {
         return;
     };
@@ -240,13 +240,13 @@ fn mistakes_in_commands_are_found() {
         ("make test-brodcast", "brodcast"),
         ("make test-broadcast-3a ARGS='--strategy smple'", "smple"),
     ] {
-        let found = sandbox.check(command).expect_err(command);
-        assert!(found.contains(error), "{command}: {found}");
+        let message = sandbox.check(command).expect_err(command);
+        assert!(message.contains(error), "{command}: {message}");
     }
 }
 
 #[test]
-fn commands_are_found_in_blocks_and_in_prose() {
+fn commands_are_extracted_from_code_blocks_and_inline_code() {
     let page = "We make it. Run `eddy\nlist`.\n```sh\n$ make a && make b # c\nmake c \\\n  D=1 | head\n```";
     assert_eq!(
         commands_in_page(page),

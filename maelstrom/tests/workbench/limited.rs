@@ -1,4 +1,4 @@
-//! Runs external programs with a timeout, so that a program that hangs cannot block the tests.
+//! Runs external programs with a timeout, so that a hung program cannot block the tests.
 
 use std::fs::File;
 use std::io::{Read, Seek};
@@ -15,13 +15,16 @@ pub(super) struct ProgramOutput {
     pub(super) stderr: String,
 }
 
-/// Runs a program to completion. If that takes longer than `limit`, kills the program and panics.
-pub(super) fn run(command: &mut Command, limit: Duration) -> ProgramOutput {
+/// Runs a program to completion. If that takes longer than `timeout`, kills the program and panics.
+pub(super) fn run_with_timeout(command: &mut Command, timeout: Duration) -> ProgramOutput {
     let mut files = [(); 2].map(|()| tempfile::tempfile().expect("a temporary file can be made"));
-    let [out, err] = files
+    let [stdout_file, stderr_file] = files
         .each_ref()
         .map(|file| file.try_clone().expect("a file can be cloned"));
-    command.stdin(Stdio::null()).stdout(out).stderr(err);
+    command
+        .stdin(Stdio::null())
+        .stdout(stdout_file)
+        .stderr(stderr_file);
     let mut child = command
         .spawn()
         .unwrap_or_else(|error| panic!("{command:?}: {error}"));
@@ -30,16 +33,16 @@ pub(super) fn run(command: &mut Command, limit: Duration) -> ProgramOutput {
         if let Some(status) = child.try_wait().expect("a child can be waited for") {
             break status;
         }
-        if start_time.elapsed() > limit {
+        if start_time.elapsed() > timeout {
             child
                 .kill()
                 .and_then(|()| child.wait())
                 .expect("a child can be killed");
-            panic!("{command:?} did not end within {limit:?}");
+            panic!("{command:?} did not end within {timeout:?}");
         }
         std::thread::sleep(Duration::from_millis(20));
     };
-    let [stdout, stderr] = files.each_mut().map(text);
+    let [stdout, stderr] = files.each_mut().map(read_from_start);
     ProgramOutput {
         status,
         stdout,
@@ -47,7 +50,7 @@ pub(super) fn run(command: &mut Command, limit: Duration) -> ProgramOutput {
     }
 }
 
-fn text(file: &mut File) -> String {
+fn read_from_start(file: &mut File) -> String {
     let mut bytes = Vec::new();
     file.rewind()
         .and_then(|()| file.read_to_end(&mut bytes))
@@ -56,7 +59,7 @@ fn text(file: &mut File) -> String {
 }
 
 /// Searches the `PATH` for a program with one of these names.
-pub(super) fn find(names: &[&str]) -> Option<PathBuf> {
+pub(super) fn find_program(names: &[&str]) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let directories: Vec<PathBuf> = std::env::split_paths(&path).collect();
     let find_in_directories = |name: &&str| {

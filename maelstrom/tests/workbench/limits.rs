@@ -6,15 +6,15 @@ use std::process::Command;
 use eddy_bench::limits::*;
 use eddy_judge::{edn, history};
 
-use crate::processes::{Eddy, Finished};
+use crate::processes::{Eddy, ProcessOutput};
 
-/// The start of a shell script node, which answers `init`.
-const INIT: &str = r#"read -r line
+/// The first lines of a shell-script node. They reply to `init`.
+const INIT_HANDLER: &str = r#"read -r line
 echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 "#;
 
 /// Runs Eddy in a shell, after the commands in `setup`.
-fn run_after(eddy: &Eddy, setup: &str, arguments: &str) -> Finished {
+fn run_with_shell_setup(eddy: &Eddy, setup: &str, arguments: &str) -> ProcessOutput {
     let run = eddy.command(arguments);
     let output = Command::new("/bin/sh")
         .args(["-c", &format!("{setup}; exec \"$0\" \"$@\"")])
@@ -22,18 +22,18 @@ fn run_after(eddy: &Eddy, setup: &str, arguments: &str) -> Finished {
         .args(run.get_args())
         .current_dir(eddy.path("."))
         .output();
-    Finished::from(output.unwrap())
+    ProcessOutput::from(output.unwrap())
 }
 
-/// Tests a node that answers `init` and then runs a script, within an address space of 2 GB.
-fn test_script(eddy: &Eddy, script: &str) -> Finished {
-    fs::write(eddy.path("node.sh"), format!("{INIT}{script}")).unwrap();
+/// Runs `eddy test` on a node that replies to `init` and then executes `script`. The address space is limited to 2 GB.
+fn run_script_node(eddy: &Eddy, script: &str) -> ProcessOutput {
+    fs::write(eddy.path("node.sh"), format!("{INIT_HANDLER}{script}")).unwrap();
     let test = "test -q -w echo --node-count 1 --time-limit 1000 --bin /bin/sh -- node.sh";
-    run_after(eddy, "ulimit -v 2000000", test)
+    run_with_shell_setup(eddy, "ulimit -v 2000000", test)
 }
 
 #[test]
-fn manual_states_the_limits_of_the_code() {
+fn documented_limits_match_the_code() {
     let limits = [
         ("Line on stdout", LINE_BYTES),
         ("Line on stderr", STDERR_LINE_BYTES),
@@ -81,7 +81,7 @@ fn manual_states_the_limits_of_the_code() {
 }
 
 #[test]
-fn options_beyond_their_limits_are_refused() {
+fn out_of_range_options_are_rejected() {
     let eddy = Eddy::new();
     for (options, limit) in [
         ("--node-count 1000000", NODES),
@@ -97,24 +97,24 @@ fn options_beyond_their_limits_are_refused() {
         ("-w jobs --load 1e300", JOBS_PER_SECOND),
     ] {
         let test = format!("test -w echo --bin NODE {options}");
-        run_after(&eddy, "ulimit -v 2000000", &test).expect(254, &[&limit.to_string()]);
+        run_with_shell_setup(&eddy, "ulimit -v 2000000", &test).expect(254, &[&limit.to_string()]);
     }
     assert!(!eddy.path("store").exists());
 }
 
 #[test]
 fn endless_line_aborts_the_run() {
-    let run = test_script(&Eddy::new(), "exec cat /dev/zero");
+    let run = run_script_node(&Eddy::new(), "exec cat /dev/zero");
     run.expect(255, &["n0 wrote a line longer than the limit of 32 MiB"]);
 }
 
 #[test]
-fn unread_flood_is_recorded_up_to_the_limit_and_aborts_the_run() {
+fn unread_message_flood_aborts_the_run_and_truncates_the_log() {
     let eddy = Eddy::new();
     let data = "x".repeat(1 << 20);
     let line = format!(r#"{{"src":"n0","dest":"n0","body":{{"type":"x","data":"{data}"}}}}"#);
     fs::write(eddy.path("line"), line + "\n").unwrap();
-    let run = test_script(&eddy, "while cat line; do :; done");
+    let run = run_script_node(&eddy, "while cat line; do :; done");
     run.expect(255, &["256 MiB of messages unread, n0 the most"]);
     let log = fs::metadata(eddy.path("store/latest/messages.jsonl")).unwrap();
     assert_eq!(log.len() >> 20, RECORDED_MESSAGE_BYTES.get() >> 20);
@@ -122,9 +122,9 @@ fn unread_flood_is_recorded_up_to_the_limit_and_aborts_the_run() {
 }
 
 #[test]
-fn control_characters_of_a_node_are_printed_escaped() {
+fn control_characters_in_node_output_are_escaped() {
     let eddy = Eddy::new();
-    let test = test_script(&eddy, r"printf 'panic: \033[2J\n' >&2; exit 2");
+    let test = run_script_node(&eddy, r"printf 'panic: \033[2J\n' >&2; exit 2");
     test.expect(255, &[r"Its last error: panic: \u001b[2J"]);
     for command in ["list", "analyze"] {
         let text = eddy.run(command).text;
@@ -140,7 +140,7 @@ fn control_characters_of_a_node_are_printed_escaped() {
 fn full_disk_on_stdout_is_an_error() {
     let eddy = Eddy::new();
     for command in ["workloads", "--help", "man"] {
-        run_after(&eddy, "exec >/dev/full", command)
+        run_with_shell_setup(&eddy, "exec >/dev/full", command)
             .expect(255, &["cannot write to standard output"]);
     }
 }
@@ -151,13 +151,13 @@ fn closed_pipe_on_stdout_is_not_an_error() {
     for command in ["workloads", "--help", "man"] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
-        let closed = Finished::from(eddy.command(command).stdout(writer).output().unwrap());
-        assert_eq!((closed.code, &*closed.text), (Some(0), ""));
+        let output = ProcessOutput::from(eddy.command(command).stdout(writer).output().unwrap());
+        assert_eq!((output.code, &*output.text), (Some(0), ""));
     }
 }
 
 #[test]
-fn truncated_history_of_a_valid_run_is_unknown() {
+fn truncated_history_yields_an_unknown_verdict() {
     let eddy = Eddy::new();
     eddy.run("test -q -w echo --bin NODE --node-count 1 --time-limit 1 --rate 100")
         .expect(0, &["VALID"]);

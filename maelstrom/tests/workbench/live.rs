@@ -7,13 +7,13 @@ use std::path::PathBuf;
 
 use serde_json::{Value as Json, json};
 
-use super::processes::{Eddy, node};
+use super::processes::{Eddy, misbehaving_node_path};
 pub use browser::Browser;
 pub use cluster::Cluster;
 use cluster::http_request;
 
 #[test]
-fn cluster_is_queried_disrupted_and_stopped_over_http() {
+fn cluster_can_be_controlled_over_http() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(
         &eddy,
@@ -29,12 +29,12 @@ fn cluster_is_queried_disrupted_and_stopped_over_http() {
 
     let kill_command = json!({ "do": "kill", "node": "n1" });
     assert_eq!(cluster.post("commands", &kill_command).0, 200);
-    let (status, problem) = cluster.post("nodes/n1", &echo);
+    let (status, error_body) = cluster.post("nodes/n1", &echo);
     assert_eq!(
-        (status, &problem["error"]),
+        (status, &error_body["error"]),
         (409, &json!("n1 is not running"))
     );
-    cluster.until("n1 is killed", |state| {
+    cluster.wait_until("n1 is killed", |state| {
         state["nodes"]["n1"]["state"] == "killed"
     });
     for _ in 0..4 {
@@ -60,45 +60,45 @@ fn cluster_is_queried_disrupted_and_stopped_over_http() {
         ("nodes/n0", json!(7), 400, "an object with a type"),
         ("nowhere", json!({}), 404, "no such address"),
     ] {
-        let (status, problem) = cluster.post(path, &body);
-        assert_eq!(status, expected, "{path}: {problem}");
+        let (status, error_body) = cluster.post(path, &body);
+        assert_eq!(status, expected, "{path}: {error_body}");
         assert!(
-            problem["error"].as_str().unwrap().contains(text),
-            "{problem}"
+            error_body["error"].as_str().unwrap().contains(text),
+            "{error_body}"
         );
     }
-    let (status, problem) = http_request(&cluster.base, "POST", "nodes/n0", "{oops", "");
+    let (status, error_body) = http_request(&cluster.base_url, "POST", "nodes/n0", "{oops", "");
     assert!(
-        status == 400 && problem.contains("must be JSON"),
-        "{problem}"
+        status == 400 && error_body.contains("must be JSON"),
+        "{error_body}"
     );
     for (method, path) in [("DELETE", "state"), ("PUT", "events"), ("GET", "commands")] {
         assert_eq!(
-            http_request(&cluster.base, method, path, "", "").0,
+            http_request(&cluster.base_url, method, path, "", "").0,
             405,
             "{method} {path}"
         );
     }
     assert_eq!(
-        http_request(&cluster.base, "HEAD", "events", "", ""),
+        http_request(&cluster.base_url, "HEAD", "events", "", ""),
         (200, String::new())
     );
-    let foreign = "Origin: http://example.com\r\n";
+    let cross_origin_header = "Origin: http://example.com\r\n";
     assert_eq!(
-        http_request(&cluster.base, "GET", "state", "", foreign).0,
+        http_request(&cluster.base_url, "GET", "state", "", cross_origin_header).0,
         403
     );
     assert!(
-        http_request(&cluster.base, "GET", "nodes/n0/log", "", "")
+        http_request(&cluster.base_url, "GET", "nodes/n0/log", "", "")
             .1
             .contains("pid")
     );
-    cluster.until("there are metrics and a verdict", |state| {
+    cluster.wait_until("there are metrics and a verdict", |state| {
         state["figures"]["ok"].as_u64() > Some(20) && state["verdict"]["verdict"] == "nothing wrong"
     });
 
     assert_eq!(cluster.post("commands", &json!({ "do": "stop" })).0, 200);
-    let text = cluster.end();
+    let text = cluster.wait_for_exit();
     assert!(text.contains("Everything looks good!"), "{text}");
     let history = std::fs::read_to_string(eddy.path("store/latest/history.edn")).unwrap();
     assert!(
@@ -106,7 +106,7 @@ fn cluster_is_queried_disrupted_and_stopped_over_http() {
         "requests by hand are part of the run"
     );
 
-    // The manual commands can now be replayed as a test.
+    // The commands that were sent over HTTP can now be replayed as a test.
     let run = eddy.run(
         "test -w echo --bin NODE --node-count 3 --rate 20 --schedule store/latest/schedule.jsonl",
     );
@@ -124,46 +124,46 @@ fn cluster_is_queried_disrupted_and_stopped_over_http() {
 fn idle_cluster_keeps_running_and_reports_unchecked_requests() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
-    let trickle = json!({ "do": "traffic", "rate": 1e-9 });
-    assert_eq!(cluster.post("commands", &trickle).0, 200);
+    let near_zero_rate = json!({ "do": "traffic", "rate": 1e-9 });
+    assert_eq!(cluster.post("commands", &near_zero_rate).0, 200);
     let echo = json!({ "type": "echo", "echo": 1, "note": 2 });
     for _ in 0..3 {
         assert_eq!(cluster.post("nodes/n0", &echo).0, 200);
     }
-    assert_eq!(http_request(&cluster.base, "GET", "%ff", "", "").0, 404);
+    assert_eq!(http_request(&cluster.base_url, "GET", "%ff", "", "").0, 404);
     cluster.interrupt();
-    let text = cluster.end();
+    let text = cluster.wait_for_exit();
     assert!(text.contains("the checkers do not count it"), "{text}");
 }
 
-/// Browsers open at most six connections per server, so the tabs must not exhaust them.
+/// Browsers open at most six connections per server, so eight open tabs must not use up all connections.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn ninth_tab_of_a_browser_shows_the_cluster_and_its_buttons_work() {
+fn page_works_with_eight_other_browser_tabs_open() {
     let eddy = Eddy::new();
     let Some(mut page) = Browser::open() else {
         return;
     };
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 2 --rate 5");
-    let address = format!("{}/", cluster.base);
+    let address = format!("{}/", cluster.base_url);
     (0..8).for_each(|_| page.open_tab(&address));
-    page.go(&address);
-    page.until(
+    page.navigate(&address);
+    page.wait_until(
         "the page receives events",
         "parseFloat(document.querySelector('#time').textContent) > 0",
     );
     page.click("#split", "Partition");
-    cluster.until("the cluster is cut", |state| {
+    cluster.wait_until("the cluster is cut", |state| {
         state["faults"][0]["name"] == "partition"
     });
-    assert_eq!(page.errors(), [""; 0]);
+    assert_eq!(page.take_errors(), [""; 0]);
 }
 
 #[test]
 fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
     let eddy = Eddy::new();
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 50 -- exit");
-    cluster.until("the node ended by itself", |state| {
+    cluster.wait_until("the node ended by itself", |state| {
         state["nodes"]["n0"]["state"] == "killed"
     });
     assert_eq!(
@@ -181,7 +181,7 @@ fn cluster_survives_a_node_crash_and_stops_cleanly_on_interrupt() {
     let echo = json!({ "type": "echo", "echo": 1 });
     assert_eq!(cluster.post("nodes/n0", &echo).1["echo"], 1);
     cluster.interrupt();
-    let text = cluster.end();
+    let text = cluster.wait_for_exit();
     assert!(text.contains("nodes that exited"), "{text}");
     let schedule = std::fs::read_to_string(eddy.path("store/latest/schedule.jsonl")).unwrap();
     assert!(
@@ -197,11 +197,11 @@ fn resumed_cluster_replays_the_run_and_reports_differences() {
     let run = "test -w echo --bin NODE --node-count 2 --rate 20 --time-limit 3 --seed 4";
     eddy.run(run).expect(0, &["looks good"]);
     let cluster = Cluster::start(&eddy, "--from store/latest --at 2");
-    let answer = cluster
+    let reply = cluster
         .post("nodes/n1", &json!({ "type": "echo", "echo": "now" }))
         .1;
-    assert_eq!(answer["echo"], "now");
-    let state = cluster.until("time advances", |state| state["time"].as_f64() > Some(2.5));
+    assert_eq!(reply["echo"], "now");
+    let state = cluster.wait_until("time advances", |state| state["time"].as_f64() > Some(2.5));
     assert!(
         state["figures"]["ok"].as_u64() > Some(20),
         "replayed operations are counted: {state}"
@@ -213,52 +213,56 @@ fn resumed_cluster_replays_the_run_and_reports_differences() {
         "{state}"
     );
     assert_eq!(cluster.post("commands", &json!({ "do": "stop" })).0, 200);
-    let text = cluster.end();
+    let text = cluster.wait_for_exit();
     assert!(text.contains("Everything looks good!"), "{text}");
     assert!(text.contains("eddy live --from store/echo/2"), "{text}");
 
-    let other = eddy.path("other");
-    let script = format!("#!/bin/sh\nexec {} deny\n", node().display());
-    std::fs::write(&other, script).expect("a file can be written");
+    let other_program = eddy.path("other");
+    let script = format!(
+        "#!/bin/sh\nexec {} deny\n",
+        misbehaving_node_path().display()
+    );
+    std::fs::write(&other_program, script).expect("a file can be written");
     let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-    std::fs::set_permissions(&other, executable).expect("a mode can be set");
+    std::fs::set_permissions(&other_program, executable).expect("a mode can be set");
     let cluster = Cluster::start(&eddy, "--from store/latest --at 2 --bin ./other");
-    cluster.until("the new program answers differently", |state| {
+    cluster.wait_until("the new program answers differently", |state| {
         let notes = state["notes"].to_string();
         notes.contains("n1 answers differently this time") && notes.contains("echo_ok")
     });
 }
 
-/// Returns the path of a challenge's binary, which Cargo builds with the whole workspace.
-fn challenge(name: &str) -> Option<PathBuf> {
-    let found = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
-    if !found.is_file() {
+/// Returns the path of a challenge's binary, or `None` if it has not been built. Building the workspace builds it.
+fn challenge_binary(name: &str) -> Option<PathBuf> {
+    let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
+    if !path.is_file() {
         eddy_bench::skip::skipped(&format!("{name} is not built (cargo build -p {name})"));
     }
-    Some(found).filter(|found| found.is_file())
+    Some(path).filter(|path| path.is_file())
 }
 
-/// Starts a cluster of a challenge and a browser. Returns `None` if the browser or the binary is missing.
+/// Starts a browser, and a cluster that runs the named challenge's binary. Returns `None` if the browser or the binary
+/// is missing.
 fn start_with_browser(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
-    let program = challenge(name)?;
+    let program = challenge_binary(name)?;
     let browser = Browser::open()?;
     let options = format!("-w {name} --bin {} {options}", program.display());
     Some((Cluster::start(eddy, &options), browser))
 }
 
 /// Returns the current leader, if there is one.
-fn leader(state: &Json) -> Option<String> {
+fn current_leader(state: &Json) -> Option<String> {
     let title = state["table"]["title"].as_str()?;
     let (leader, _) = title.split_once(" leads in term")?;
     Some(leader.to_owned())
 }
 
-/// Follows a student's steps: find a vote request, watch an entry become committed, then kill the leader and see who
-/// succeeds it.
+/// Follows a student's steps: find a vote request, watch an entry become committed, then kill the leader and wait for a
+/// new leader.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft() {
-    if challenge("glomers-book").is_none() {
+fn browser_shows_raft_votes_commits_and_failover() {
+    if challenge_binary("glomers-book").is_none() {
         return;
     }
     let Some(mut page) = Browser::open() else {
@@ -266,140 +270,147 @@ fn browser_shows_votes_committed_entries_and_the_next_leader_of_simulated_raft()
     };
     let eddy = Eddy::new();
     let cluster = Cluster::start(&eddy, "raft");
-    page.go(&format!("{}/", cluster.base));
-    page.until(
+    page.navigate(&format!("{}/", cluster.base_url));
+    page.wait_until(
         "there is a run",
         "document.documentElement.dataset.ready === 'true'",
     );
     // The list updates shortly after the filter text changes. Until then, its first row is a different message.
-    let find = |page: &mut Browser, text: &str, word: &str| {
-        page.run(&format!(
+    let select_message = |page: &mut Browser, text: &str, label: &str| {
+        page.evaluate(&format!(
             "{{ const text = document.getElementById('text'); text.value = {text:?}; text.dispatchEvent(new Event('input')); }}"
         ));
-        page.until(
+        page.wait_until(
             "the list shows it",
-            &format!("document.querySelector('.row')?.textContent.includes('{word}') === true"),
+            &format!("document.querySelector('.row')?.textContent.includes('{label}') === true"),
         );
-        page.run("document.querySelector('.row').click()");
+        page.evaluate("document.querySelector('.row').click()");
     };
-    find(&mut page, "\"request_vote\":", "vote?");
-    page.until(
+    select_message(&mut page, "\"request_vote\":", "vote?");
+    page.wait_until(
         "the message asks for a vote",
         "[...document.querySelectorAll('.dot text')].some((text) => text.textContent === 'vote?')",
     );
-    page.until(
+    page.wait_until(
         "a node is a candidate",
         "document.querySelector('[data-says] .stands') !== null",
     );
     // A leader sends its first entry before the entry is committed.
-    find(&mut page, "\"entries\":[{\"index\":1,", "append");
-    page.until(
+    select_message(&mut page, "\"entries\":[{\"index\":1,", "append");
+    page.wait_until(
         "the entry of the leader is hollow",
         "document.querySelector('.cluster .leads .squares .open[data-entry=\"1\"]') !== null",
     );
-    page.run("location.hash = 't=2'");
-    page.until(
+    page.evaluate("location.hash = 't=2'");
+    page.wait_until(
         "the entry is solid",
         "document.querySelector('.cluster .leads .squares .safe, .cluster .leads .squares [data-entry]')?.classList.contains('safe')",
     );
     let leader_expression = "(document.querySelector('.cluster .leads')?.dataset.node ?? '')";
-    let first = page.run(leader_expression);
-    let first = first.as_str().expect("a node leads");
-    page.run(&format!(
-        "document.querySelector('[data-node={first}]').dispatchEvent(new KeyboardEvent('keydown', {{ key: 'Enter', bubbles: true }}))"
+    let first_leader = page.evaluate(leader_expression);
+    let first_leader = first_leader.as_str().expect("a node leads");
+    page.evaluate(&format!(
+        "document.querySelector('[data-node={first_leader}]').dispatchEvent(new KeyboardEvent('keydown', {{ key: 'Enter', bubbles: true }}))"
     ));
     page.click("#details button", "Kill");
-    page.until(
+    page.wait_until(
         "the command appears above the time bar",
-        &format!("document.querySelector('.command')?.textContent === 'kill {first}'"),
+        &format!("document.querySelector('.command')?.textContent === 'kill {first_leader}'"),
     );
-    page.until(
+    page.wait_until(
         "the page says who may lead next",
         "document.querySelector('.rule')?.textContent.includes('may lead next') === true",
     );
-    let press = |key: &str| {
+    let key_press_script = |key: &str| {
         format!(
             "document.querySelector('.command').dispatchEvent(new KeyboardEvent('keydown', {{ key: '{key}', bubbles: true }}))"
         )
     };
-    page.run(&press("ArrowRight"));
-    page.until(
+    page.evaluate(&key_press_script("ArrowRight"));
+    page.wait_until(
         "the state before the command is unchanged",
-        &format!("{leader_expression} === '{first}'"),
+        &format!("{leader_expression} === '{first_leader}'"),
     );
-    page.run(&press("ArrowLeft"));
-    page.run("location.hash = 't=5'");
-    page.until(
+    page.evaluate(&key_press_script("ArrowLeft"));
+    page.evaluate("location.hash = 't=5'");
+    page.wait_until(
         "another node leads",
-        &format!("{leader_expression} !== '' && {leader_expression} !== '{first}'"),
+        &format!("{leader_expression} !== '' && {leader_expression} !== '{first_leader}'"),
     );
-    page.run("document.documentElement.dataset.ready = 'stale'");
-    page.go(&format!("{}/", cluster.base));
-    page.until(
+    page.evaluate("document.documentElement.dataset.ready = 'stale'");
+    page.navigate(&format!("{}/", cluster.base_url));
+    page.wait_until(
         "a reload keeps the command",
         &format!(
-            "document.documentElement?.dataset.ready === 'true' && document.querySelector('.command')?.textContent === 'kill {first}'"
+            "document.documentElement?.dataset.ready === 'true' && document.querySelector('.command')?.textContent === 'kill {first_leader}'"
         ),
     );
-    assert_eq!(page.errors(), [""; 0]);
+    assert_eq!(page.take_errors(), [""; 0]);
 }
 
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn leader_that_is_killed_in_the_browser_has_a_successor() {
+fn killing_the_leader_from_the_browser_triggers_failover() {
     let eddy = Eddy::new();
     let Some((cluster, mut page)) =
         start_with_browser(&eddy, "leader-election", "--node-count 3 --rate 30")
     else {
         return;
     };
-    page.go(&format!("{}/", cluster.base));
-    let first = leader(&cluster.until("a node leads", |state| leader(state).is_some())).unwrap();
-    page.until(
+    page.navigate(&format!("{}/", cluster.base_url));
+    let first_leader = current_leader(
+        &cluster.wait_until("a node leads", |state| current_leader(state).is_some()),
+    )
+    .unwrap();
+    page.wait_until(
         "the page names the leader",
-        &format!("document.querySelector('#table h2')?.textContent.startsWith('{first} leads')"),
+        &format!(
+            "document.querySelector('#table h2')?.textContent.startsWith('{first_leader} leads')"
+        ),
     );
-    page.run(&format!(
-        "document.querySelector('[data-node={first}]').dispatchEvent(new KeyboardEvent('keydown', {{ key: 'Enter', bubbles: true }}))"
+    page.evaluate(&format!(
+        "document.querySelector('[data-node={first_leader}]').dispatchEvent(new KeyboardEvent('keydown', {{ key: 'Enter', bubbles: true }}))"
     ));
     page.click("#selected button", "Kill");
-    page.until(
+    page.wait_until(
         "the page shows the kill",
-        &format!("document.querySelector('#selected h2').textContent === '{first} is killed'"),
+        &format!(
+            "document.querySelector('#selected h2').textContent === '{first_leader} is killed'"
+        ),
     );
-    page.until("the page names another leader", &format!(
-        "/^n. leads/.test(document.querySelector('#table h2').textContent) && !document.querySelector('#table h2').textContent.startsWith('{first}')"
+    page.wait_until("the page names another leader", &format!(
+        "/^n. leads/.test(document.querySelector('#table h2').textContent) && !document.querySelector('#table h2').textContent.startsWith('{first_leader}')"
     ));
-    assert_eq!(page.errors(), [""; 0]);
+    assert_eq!(page.take_errors(), [""; 0]);
 }
 
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn last_item_is_sold_twice_across_a_partition_and_the_browser_shows_oversold() {
+fn browser_shows_overselling_during_a_partition() {
     let eddy = Eddy::new();
     let options = "--node-count 4 --rate 0 -- --strategy bully";
     let Some((cluster, mut page)) = start_with_browser(&eddy, "orders", options) else {
         return;
     };
-    page.go(&format!("{}/", cluster.base));
+    page.navigate(&format!("{}/", cluster.base_url));
     let restock = json!({ "type": "restock", "restock": "r1", "product": "p0", "quantity": 1 });
-    cluster.until_answered("n0", &restock, "restock_ok");
+    cluster.retry_until_reply("n0", &restock, "restock_ok");
     page.click("#split", "Partition");
-    cluster.until("the cluster is cut", |state| {
+    cluster.wait_until("the cluster is cut", |state| {
         state["faults"][0]["name"] == "partition"
     });
     // Each side of the partition elects a leader, and each leader sees one item in stock.
     for (node, id) in [("n0", "a"), ("n3", "b")] {
         let order = json!({ "type": "order", "order": id, "lines": [["p0", 1]] });
-        cluster.until_answered(node, &order, "order_ok");
+        cluster.retry_until_reply(node, &order, "order_ok");
     }
-    page.until(
+    page.wait_until(
         "the page says what went wrong",
         "document.querySelector('#verdict').textContent.includes('oversold')",
     );
-    page.until(
+    page.wait_until(
         "the table shows negative stock",
         "document.querySelector('#table tr.wrong')?.textContent.includes('-1')",
     );
-    assert_eq!(page.errors(), [""; 0]);
+    assert_eq!(page.take_errors(), [""; 0]);
 }

@@ -1,4 +1,4 @@
-//! Tests runs on Maelstrom, using a stand-in that writes files recorded from real runs of Maelstrom 0.2.4.
+//! Tests Eddy's Maelstrom integration. A fake Maelstrom writes files that were recorded with the real Maelstrom 0.2.4.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -7,7 +7,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::limited::find;
+use super::limited::find_program;
 
 /// A script that copies the directory `recorded` into the store as a new run. The new run's name sorts last.
 const FAKE_MAELSTROM: &str = r#"#!/bin/sh
@@ -18,36 +18,36 @@ cp -R ../../recorded $run
 echo "Wrote $run/results.edn"
 "#;
 
-/// A directory with a node, a stand-in for Maelstrom, and a `bin` directory that serves as the entire `PATH`.
+/// A directory with a node, a fake Maelstrom, and a `bin` directory that serves as the entire `PATH`.
 struct TestDirectory(TempDir);
 
 impl TestDirectory {
-    /// Creates a directory whose fake Maelstrom stores an invalid run of two nodes that do not gossip.
+    /// Creates a directory whose fake Maelstrom stores an invalid run, in which two nodes never exchange values.
     fn new() -> TestDirectory {
         let dir = TestDirectory(tempfile::tempdir().unwrap());
         fs::create_dir(dir.path("bin")).unwrap();
         for name in ["bash", "cat", "cp", "dirname", "mkdir", "wc"] {
-            symlink(find(&[name]).unwrap(), dir.path("bin").join(name)).unwrap();
+            symlink(find_program(&[name]).unwrap(), dir.path("bin").join(name)).unwrap();
         }
         for name in ["node", "bin/java", "bin/git", "bin/gnuplot", "bin/dot"] {
-            dir.script(name, "#!/bin/sh\n");
+            dir.write_script(name, "#!/bin/sh\n");
         }
-        dir.script("maelstrom", FAKE_MAELSTROM);
-        let copied = Command::new("cp")
+        dir.write_script("maelstrom", FAKE_MAELSTROM);
+        let copy_status = Command::new("cp")
             .arg("-R")
-            .arg(source("tests/stored/maelstrom/lost-values"))
+            .arg(manifest_path("tests/stored/maelstrom/lost-values"))
             .arg(dir.path("recorded"))
             .status();
-        assert!(copied.unwrap().success());
+        assert!(copy_status.unwrap().success());
         dir
     }
 
-    /// Creates a directory whose fake Maelstrom stores no results. Instead, it stores an excerpt of a real log in the
-    /// file `name`.
+    /// Creates a directory whose fake Maelstrom stores no results. Instead, the run contains the log excerpt `excerpt`,
+    /// saved under the file name `name`.
     fn with_excerpt(excerpt: &str, name: &str) -> TestDirectory {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("recorded/results.edn")).unwrap();
-        let logs = source("bench/src/running/store/upstream/logs");
+        let logs = manifest_path("bench/src/running/store/upstream/logs");
         fs::copy(logs.join(excerpt), dir.path("recorded").join(name)).unwrap();
         dir
     }
@@ -56,7 +56,7 @@ impl TestDirectory {
         self.0.path().join(name)
     }
 
-    fn script(&self, name: &str, text: &str) {
+    fn write_script(&self, name: &str, text: &str) {
         fs::write(self.path(name), text).unwrap();
         fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
     }
@@ -81,7 +81,7 @@ impl TestDirectory {
     }
 }
 
-fn source(path: &str) -> PathBuf {
+fn manifest_path(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
 }
 
@@ -94,11 +94,11 @@ fn assert_output((code, text): (i32, String), expected_code: i32, parts: &[&str]
 }
 
 #[test]
-fn run_has_a_report_and_every_command_finds_it_without_a_path() {
+fn maelstrom_run_gets_a_report_and_is_the_default_for_all_commands() {
     let dir = TestDirectory::new();
     fs::write(dir.path("recorded/timeline.html"), "Maelstrom's").unwrap();
-    let (first, second) = ("20260101T000001.000Z", "20260101T000002.000Z");
-    let report = format!("Report: store/upstream/store/broadcast/{first}/index.html");
+    let (first_run, second_run) = ("20260101T000001.000Z", "20260101T000002.000Z");
+    let report = format!("Report: store/upstream/store/broadcast/{first_run}/index.html");
     let explanation = "n0 had it, and did not pass it on to n1";
     assert_output(
         dir.eddy("suite 3b --bin ./node"),
@@ -116,15 +116,19 @@ fn run_has_a_report_and_every_command_finds_it_without_a_path() {
 
     assert_output(dir.eddy("compare"), 254, &["the only run of its workload"]);
     dir.eddy("suite 3b --bin ./node");
-    assert_output(dir.eddy("list"), 0, &[first, second, "1 value lost"]);
-    assert_output(dir.eddy("analyze"), 1, &[second, explanation]);
+    assert_output(
+        dir.eddy("list"),
+        0,
+        &[first_run, second_run, "1 value lost"],
+    );
+    assert_output(dir.eddy("analyze"), 1, &[second_run, explanation]);
     assert_output(dir.eddy("traffic"), 0, &["Maelstrom: broadcast, 2 nodes"]);
-    assert_output(dir.eddy("compare"), 0, &[first, second]);
+    assert_output(dir.eddy("compare"), 0, &[first_run, second_run]);
     assert_output(dir.eddy("messages --operation 2"), 0, &["n1", "read_ok"]);
 }
 
 #[test]
-fn crashed_node_is_reported_with_its_error_and_has_a_report() {
+fn node_crash_prints_the_error_and_writes_a_report() {
     let dir = TestDirectory::with_excerpt("crash.txt", "jepsen.log");
     let cause = "Node n0 crashed with exit status 1. Its last error: Traceback (most recent call last): \
                  KeyError: 'mesage'";
@@ -137,7 +141,7 @@ fn crashed_node_is_reported_with_its_error_and_has_a_report() {
 }
 
 #[test]
-fn missing_tool_is_found_before_the_first_run() {
+fn missing_tool_is_reported_before_the_first_run() {
     for (tool, package, suite) in [
         ("git", "git", "3"),
         ("gnuplot", "gnuplot", "3"),
@@ -146,50 +150,58 @@ fn missing_tool_is_found_before_the_first_run() {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("bin").join(tool)).unwrap();
         let message = format!("Maelstrom needs {tool}, which does not run here");
-        let (apt, brew) = (
+        let (apt_hint, brew_hint) = (
             format!("apt-get install {package}"),
             format!("brew install {package}"),
         );
-        let parts = [&*message, &apt, &brew];
+        let parts = [&*message, &apt_hint, &brew_hint];
         assert_output(
             dir.eddy(&format!("suite {suite} --bin ./node")),
             254,
             &parts,
         );
         assert!(!dir.path("started").exists());
-        assert_output(dir.run(&source("install-upstream"), ""), 1, &parts[1..]);
+        assert_output(
+            dir.run(&manifest_path("install-upstream"), ""),
+            1,
+            &parts[1..],
+        );
         if tool != "dot" {
-            assert_output(dir.run(&source("../scripts/check-bench"), ""), 2, &parts);
+            assert_output(
+                dir.run(&manifest_path("../scripts/check-bench"), ""),
+                2,
+                &parts,
+            );
         }
     }
 }
 
 #[test]
-fn row_and_time_left_appear_before_the_next_run_starts() {
+fn progress_is_printed_before_the_next_run_starts() {
     let dir = TestDirectory::new();
-    let stand_in =
+    let fake_maelstrom =
         format!("{FAKE_MAELSTROM}cat ../../screen > ../../$(($(wc -l < ../../started))).seen\n");
-    dir.script("maelstrom", &stand_in);
+    dir.write_script("maelstrom", &fake_maelstrom);
     let command = format!(
         "#!/bin/sh\n'{}' \"$@\" > screen\n",
         env!("CARGO_BIN_EXE_eddy")
     );
-    dir.script("to-file", &command);
+    dir.write_script("to-file", &command);
     assert_output(
         dir.run(&dir.path("to-file"), "suite 3 --bin ./node"),
         1,
         &["Running broadcast-3a, about 3 min left."],
     );
-    let seen = fs::read_to_string(dir.path("3.seen")).unwrap();
-    let rows: Vec<&str> = seen
+    let output_at_third_run = fs::read_to_string(dir.path("3.seen")).unwrap();
+    let rows: Vec<&str> = output_at_third_run
         .lines()
         .filter_map(|line| line.strip_prefix("broadcast-")?.get(..2))
         .collect();
-    assert_eq!(rows, ["3a", "3b"], "{seen}");
+    assert_eq!(rows, ["3a", "3b"], "{output_at_third_run}");
 }
 
 #[test]
-fn traffic_mentions_the_load_only_of_an_overloaded_machine() {
+fn traffic_report_mentions_load_only_if_the_machine_was_overloaded() {
     let dir = TestDirectory::new();
     dir.eddy("suite 3b --bin ./node");
     let file = dir.path("store/latest/load.json");

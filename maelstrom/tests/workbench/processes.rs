@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use tempfile::TempDir;
 
 /// Returns the path of the node in `examples/misbehave.rs`, which Cargo builds along with the tests.
-pub(super) fn node() -> PathBuf {
+pub(super) fn misbehaving_node_path() -> PathBuf {
     let test = std::env::current_exe().expect("the test binary has a path");
     let target = test
         .parent()
@@ -22,6 +22,7 @@ pub(super) fn node() -> PathBuf {
     node
 }
 
+/// A test fixture that runs the `eddy` binary in its own temporary directory.
 pub(super) struct Eddy {
     directory: TempDir,
 }
@@ -33,17 +34,18 @@ impl Eddy {
         }
     }
 
+    /// Returns a command that runs Eddy. `NODE` in `arguments` is replaced with the path of the misbehaving node.
     pub(super) fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_eddy"));
-        let arguments = arguments.replace("NODE", &node().display().to_string());
+        let arguments = arguments.replace("NODE", &misbehaving_node_path().display().to_string());
         command
             .args(arguments.split_whitespace())
             .current_dir(self.directory.path());
         command
     }
 
-    pub(super) fn run(&self, arguments: &str) -> Finished {
-        Finished::from(self.command(arguments).output().expect("eddy can be run"))
+    pub(super) fn run(&self, arguments: &str) -> ProcessOutput {
+        ProcessOutput::from(self.command(arguments).output().expect("eddy can be run"))
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
@@ -56,22 +58,24 @@ impl Eddy {
     }
 }
 
-pub(super) struct Finished {
+/// The exit code of a process, and its combined stdout and stderr.
+pub(super) struct ProcessOutput {
     pub(super) code: Option<i32>,
     pub(super) text: String,
 }
 
-impl From<Output> for Finished {
-    fn from(output: Output) -> Finished {
+impl From<Output> for ProcessOutput {
+    fn from(output: Output) -> ProcessOutput {
         let text = [output.stdout, output.stderr].concat();
-        Finished {
+        ProcessOutput {
             code: output.status.code(),
             text: String::from_utf8_lossy(&text).into_owned(),
         }
     }
 }
 
-impl Finished {
+impl ProcessOutput {
+    /// Asserts that the exit code is `code`, and that the output contains all of `texts`.
     #[track_caller]
     pub(super) fn expect(&self, code: i32, texts: &[&str]) {
         assert_eq!(self.code, Some(code), "{}", self.text);
@@ -93,8 +97,8 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
-        if let Some(found) = poll() {
-            return found;
+        if let Some(value) = poll() {
+            return value;
         }
         assert!(
             Instant::now() < deadline,
@@ -104,46 +108,49 @@ pub(super) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>
     }
 }
 
-/// A running Eddy. Its output goes to a file, so that no pipe can fill up.
-pub(super) struct Running {
+/// An Eddy process that runs in the background. Its output goes to a file, so that no pipe can fill up.
+pub(super) struct EddyProcess {
     child: Child,
     output: PathBuf,
 }
 
-impl Running {
-    pub(super) fn start(eddy: &Eddy, arguments: &str) -> Running {
+impl EddyProcess {
+    pub(super) fn start(eddy: &Eddy, arguments: &str) -> EddyProcess {
         let output = eddy.path("output.txt");
         let file = File::create(&output).expect("a file can be created");
-        let errors = file.try_clone().expect("a file can be shared");
+        let stderr_file = file.try_clone().expect("a file can be shared");
         let mut command = eddy.command(arguments);
-        command.stdout(file).stderr(errors);
+        command.stdout(file).stderr(stderr_file);
         let child = command.spawn().expect("eddy runs");
-        Running { child, output }
+        EddyProcess { child, output }
     }
 
     /// Sends a signal, such as `-INT`.
-    pub(super) fn signal(&self, signal: &str) {
+    pub(super) fn send_signal(&self, signal: &str) {
         let pid = self.child.id().to_string();
-        let sent = Command::new("kill").args([signal, &pid]).status();
-        assert!(sent.expect("kill runs").success(), "the signal was sent");
+        let kill_status = Command::new("kill").args([signal, &pid]).status();
+        assert!(
+            kill_status.expect("kill runs").success(),
+            "the signal was sent"
+        );
     }
 
-    pub(super) fn has_ended(&mut self) -> bool {
+    pub(super) fn has_exited(&mut self) -> bool {
         let status = self.child.try_wait().expect("eddy can be waited for");
         status.is_some()
     }
 
-    pub(super) fn wait(&mut self) -> Finished {
+    pub(super) fn wait(&mut self) -> ProcessOutput {
         let exit_status = || self.child.try_wait().expect("eddy can be waited for");
         let status = wait_for("the end of eddy", exit_status);
-        Finished {
+        ProcessOutput {
             code: status.code(),
             text: std::fs::read_to_string(&self.output).expect("the output is text"),
         }
     }
 }
 
-impl Drop for Running {
+impl Drop for EddyProcess {
     fn drop(&mut self) {
         // The process has already exited unless the test failed.
         let _ = self.child.kill();
@@ -175,7 +182,7 @@ fn valid_run_writes_all_files_to_the_store() {
 }
 
 #[test]
-fn program_that_cannot_run_is_named() {
+fn unrunnable_program_and_bad_arguments_are_reported() {
     let eddy = Eddy::new();
     std::fs::write(eddy.path("text"), "no program").expect("a file can be written");
     eddy.run("test -w echo --bin nowhere")
@@ -222,7 +229,7 @@ fn bad_line_is_reported_and_later_lines_are_read() {
 }
 
 #[test]
-fn answer_with_an_unknown_field_is_an_exception() {
+fn reply_with_an_unknown_field_is_recorded_as_an_exception() {
     let eddy = Eddy::new();
     let run = eddy.run("test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 20 -- extra");
     run.expect(1, &["unexpected field surprise", "Analysis invalid!"]);
@@ -235,7 +242,7 @@ fn answer_with_an_unknown_field_is_an_exception() {
 }
 
 #[test]
-fn definite_errors_make_failed_operations() {
+fn definite_errors_are_recorded_as_failed_operations() {
     let eddy = Eddy::new();
     let run = eddy.run("test -w unique-ids --bin NODE --node-count 1 --time-limit 1 -- deny");
     run.expect(1, &["0% ok"]);
@@ -248,7 +255,7 @@ fn definite_errors_make_failed_operations() {
 }
 
 #[test]
-fn lost_values_are_named() {
+fn lost_values_are_listed() {
     let eddy = Eddy::new();
     let run =
         eddy.run("test -w broadcast --bin NODE --node-count 1 --time-limit 1 --rate 60 -- forget");
@@ -259,7 +266,7 @@ fn lost_values_are_named() {
 }
 
 #[test]
-fn killed_nodes_restart_and_paused_nodes_continue() {
+fn killed_nodes_restart_and_paused_nodes_resume() {
     let eddy = Eddy::new();
     let run = eddy.run(
         "test -w echo --bin NODE --node-count 3 --time-limit 4 --rate 50 \
@@ -301,20 +308,20 @@ fn write_program(path: &Path, text: &str) {
 }
 
 #[test]
-fn script_without_an_interpreter_line_runs_in_a_shell_with_a_data_directory() {
+fn script_without_a_shebang_runs_and_gets_a_data_directory() {
     let eddy = Eddy::new();
     write_program(&eddy.path("node.sh"), SHELL_NODE);
     let mut command = eddy.command("test -w echo --bin node.sh --node-count 1 --time-limit 1");
     // Point TMPDIR at a missing directory, to check that Eddy does not need it.
     let output = command.env("TMPDIR", "/no/such/directory").output();
-    let run = Finished::from(output.expect("eddy can be run"));
+    let run = ProcessOutput::from(output.expect("eddy can be run"));
     run.expect(0, &["looks good"]);
     let starts = std::fs::read_to_string(eddy.path("store/latest/node-data/n0/starts"));
     assert_eq!(starts.expect("the node wrote a file"), "started\n");
 }
 
 #[test]
-fn missing_interpreter_is_named() {
+fn missing_interpreter_is_reported() {
     let eddy = Eddy::new();
     for (text, expected) in [
         ("#!/no/such/interpreter\n", "\"/no/such/interpreter\""),
@@ -327,27 +334,26 @@ fn missing_interpreter_is_named() {
 }
 
 #[test]
-fn interrupt_ends_eddy_and_every_node() {
+fn sigint_terminates_eddy_and_all_nodes() {
     assert_eq!(signal_running_eddy("-INT"), Some(255));
 }
 
 #[test]
-fn nodes_end_when_eddy_is_killed() {
+fn nodes_exit_when_eddy_is_killed() {
     assert_eq!(signal_running_eddy("-KILL"), None);
 }
 
-/// Sends a signal to Eddy in the middle of a run, waits until it and its nodes have ended, and returns the exit
-/// code.
+/// Sends a signal to Eddy in the middle of a run, waits for Eddy and all nodes to exit, and returns Eddy's exit code.
 fn signal_running_eddy(signal: &str) -> Option<i32> {
     let eddy = Eddy::new();
-    let mut running = Running::start(
+    let mut process = EddyProcess::start(
         &eddy,
         "test -w echo --bin NODE --node-count 3 --time-limit 600",
     );
     let pids: Vec<String> = (0..3)
         .map(|node| {
             wait_for("the process id in a node's log", || {
-                assert!(!running.has_ended(), "eddy ended by itself");
+                assert!(!process.has_exited(), "eddy ended by itself");
                 let log = eddy.path(&format!("store/current/node-logs/n{node}.log"));
                 let text = std::fs::read_to_string(log).unwrap_or_default();
                 let pid = text.lines().find_map(|line| line.strip_prefix("pid "));
@@ -356,12 +362,12 @@ fn signal_running_eddy(signal: &str) -> Option<i32> {
         })
         .collect();
     assert!(eddy.path("store/current/eddy.log").exists());
-    running.signal(signal);
-    let finished = running.wait();
+    process.send_signal(signal);
+    let output = process.wait();
     for pid in pids {
         wait_for("the end of a node", || (!is_running(&pid)).then_some(()));
     }
-    finished.code
+    output.code
 }
 
 /// Returns whether a process is running. A zombie process does not count.
@@ -385,7 +391,7 @@ fn closed_stderr_does_not_prevent_the_verdict() {
         let mut child = command.spawn().expect("eddy runs");
         drop(child.stderr.take());
         let output = child.wait_with_output().expect("eddy ends");
-        Finished::from(output).expect(0, &["Everything looks good!"]);
+        ProcessOutput::from(output).expect(0, &["Everything looks good!"]);
     }
 }
 
@@ -398,7 +404,7 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
         std::fs::write(&path, text).expect("a file is written");
         std::fs::set_permissions(&path, Permissions::from_mode(0o755)).expect("a mode is set");
     };
-    let node = node();
+    let node = misbehaving_node_path();
     let node = node.display();
     write("node.sh", format!("exec {node}\n"));
     eddy.run("test -w echo --bin /bin/sh --node-count 1 --time-limit 1 -- node.sh")
@@ -413,7 +419,7 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
 }
 
 #[test]
-fn first_line_names_the_schedule_and_late_commands_are_mentioned() {
+fn output_mentions_the_schedule_and_commands_past_the_time_limit() {
     let eddy = Eddy::new();
     let schedule = r#"{"at":0.5,"do":"heal"}
 {"at":5,"do":"kill","node":"n0"}"#;

@@ -1,14 +1,14 @@
-//! Tests how the commands report programs that recover, are slow, or are stuck.
+//! Tests how the commands report a cluster's recovery status: recovered, slow or stuck.
 
 use std::fs;
 
 use serde_json::Value as Json;
 
-use crate::comparing::{can_simulate, eddy, test_directory};
+use crate::comparing::{can_simulate, create_test_directory, run_eddy};
 
 /// A broadcast node that periodically sends its whole set to all peers. Its arguments are the gossip interval in
-/// seconds, followed by the nodes that refuse every read.
-const GOSSIP: &str = r#"
+/// seconds, followed by the names of any nodes that should reject all reads.
+const GOSSIP_NODE: &str = r#"
 import json, os, select, sys, time
 interval, refusing = float(sys.argv[1]), sys.argv[2:]
 me, nodes, values, rest, due = "", [], set(), b"", time.monotonic() + interval
@@ -44,39 +44,39 @@ while True:
 "#;
 
 /// Runs `eddy test` on a small cluster of gossip nodes, and returns the output with whitespace collapsed.
-fn test(options: &str, arguments: &str, code: i32) -> String {
-    let dir = test_directory();
-    fs::write(dir.path().join("gossip.py"), GOSSIP).unwrap();
+fn run_gossip_test(options: &str, arguments: &str, code: i32) -> String {
+    let dir = create_test_directory();
+    fs::write(dir.path().join("gossip.py"), GOSSIP_NODE).unwrap();
     let small_cluster = "--node-count 3 --rate 10 --time-limit 3 --bin /usr/bin/env";
     let command = format!("test {options} {small_cluster} -- python3 -S gossip.py {arguments}");
-    let screen = eddy(&dir, &command, code);
-    Vec::from_iter(screen.split_whitespace()).join(" ")
+    let console_output = run_eddy(&dir, &command, code);
+    Vec::from_iter(console_output.split_whitespace()).join(" ")
 }
 
 #[test]
-fn slow_gossip_fails_the_challenge_as_slow_and_passes_the_swarm() {
+fn slow_gossip_fails_the_challenge_but_passes_the_swarm() {
     if !can_simulate() {
         return;
     }
-    let challenge = test("3b --seed 1", "20", 1);
+    let challenge = run_gossip_test("3b --seed 1", "20", 1);
     assert!(
         challenge.contains("Slow, which makes the run invalid: "),
         "{challenge}"
     );
-    let swarm = test("3b --swarm --seed 1", "20", 0);
+    let swarm = run_gossip_test("3b --swarm --seed 1", "20", 0);
     for text in ["Recovery: 1 run slow.", "note: slow in 1 run. Seed 1: "] {
         assert!(swarm.contains(text), "{swarm}");
     }
 }
 
 #[test]
-fn node_that_refuses_every_read_is_stuck() {
+fn node_rejecting_all_reads_is_reported_as_stuck() {
     if !can_simulate() {
         return;
     }
-    let screen = test("3b --seed 1", "1 n2", 1);
+    let console_output = run_gossip_test("3b --seed 1", "1 n2", 1);
     let reason = "Stuck, although the run is valid: n2 refused every read for 6";
-    assert!(screen.contains(reason), "{screen}");
+    assert!(console_output.contains(reason), "{console_output}");
 }
 
 #[test]
@@ -84,7 +84,8 @@ fn swarm_reports_the_recovery_time_and_the_failovers() {
     if !can_simulate() {
         return;
     }
-    let result: Json = serde_json::from_str(&test("3c --swarm --seed 3 --json", "2", 0)).unwrap();
+    let result: Json =
+        serde_json::from_str(&run_gossip_test("3c --swarm --seed 3 --json", "2", 0)).unwrap();
     let recovery = &result["recovery"];
     assert_eq!(recovery["recovered"], 1, "{recovery}");
     assert!(recovery["worst-s"].as_f64().unwrap() < 3.0, "{recovery}");

@@ -1,4 +1,4 @@
-//! Checks that the pages of a run are well-formed and complete, and that they escape any text that nodes send.
+//! Checks that a run's report pages are well-formed and complete, and that all text from nodes is escaped.
 
 pub(crate) mod browser;
 mod links;
@@ -14,22 +14,22 @@ use eddy::history::{self, History, Kind, Operation, Process};
 use eddy::internal::{self, RunSummary};
 use eddy::simulation::{Warning, WarningKind};
 use eddy::workload::{self, Settings};
-use rig::{Reports, count, gossip, parse, unpack};
+use rig::{Reports, count_elements, decode_embedded_data, parse_svg, simulate_hostile_gossip};
 use serde_json::Value as Json;
 
 #[test]
-fn messages_page_holds_every_message_with_its_fate() {
-    let run = gossip(20.0);
-    let all = run.journal().all();
-    let (sent, received) = (all.sent as usize, all.received as usize);
+fn messages_page_lists_every_message_and_its_outcome() {
+    let run = simulate_hostile_gossip(20.0);
+    let totals = run.journal().all();
+    let (sent, received) = (totals.sent as usize, totals.received as usize);
     assert!(sent > received, "no message was lost");
-    let reports = Reports::of(&run);
-    let data = reports.data("messages.html");
+    let reports = Reports::from_run(&run);
+    let data = reports.embedded_json("messages.html");
     let fates = data["m"]["f"].as_array().unwrap();
     assert_eq!(fates.len(), sent);
     let is_received = |fate: &&Json| data["fates"][fate.as_u64().unwrap() as usize] == "received";
     assert_eq!(fates.iter().filter(is_received).count(), received);
-    let bodies = unpack(&reports.read("messages.html"), "bodies");
+    let bodies = decode_embedded_data(&reports.read("messages.html"), "bodies");
     assert_eq!(bodies.split('\n').count(), sent);
     assert!(bodies.contains(r#"{"type":"broadcast""#));
     assert_eq!(data["endpoints"][0], "n0");
@@ -42,12 +42,12 @@ fn messages_page_holds_every_message_with_its_fate() {
 }
 
 #[test]
-fn text_of_nodes_never_becomes_markup() {
-    let reports = Reports::of(&gossip(20.0));
+fn node_text_is_escaped() {
+    let reports = Reports::from_run(&simulate_hostile_gossip(20.0));
     assert_eq!(reports.warnings, [""; 0]);
     for name in ["latency-raw.svg", "latency-quantiles.svg", "rate.svg"] {
         let text = reports.read(name);
-        let svg = parse(&text);
+        let svg = parse_svg(&text);
         assert!(!svg.descendants().any(|node| node.has_tag_name("script")));
     }
     for name in ["index.html", "timeline.html", "messages.html"] {
@@ -58,49 +58,57 @@ fn text_of_nodes_never_becomes_markup() {
 }
 
 #[test]
-fn every_fault_is_shaded_in_every_plot_and_named_once() {
-    let run = gossip(20.0);
-    let starts = |f: &str| run.history().iter().filter(|op| op.f == f).count() / 2;
-    let (partitions, kills) = (starts("start-partition"), starts("kill"));
+fn plots_shade_every_fault_and_label_each_kind_once() {
+    let run = simulate_hostile_gossip(20.0);
+    let count_faults = |f: &str| run.history().iter().filter(|op| op.f == f).count() / 2;
+    let (partitions, kills) = (count_faults("start-partition"), count_faults("kill"));
     assert!(partitions > 1 && kills == 1);
-    let reports = Reports::of(&run);
+    let reports = Reports::from_run(&run);
     for name in ["latency-raw.svg", "latency-quantiles.svg", "rate.svg"] {
         let text = reports.read(name);
-        let svg = parse(&text);
-        assert_eq!(count(&svg, "rect", "fault"), partitions + kills, "{name}");
+        let svg = parse_svg(&text);
+        assert_eq!(
+            count_elements(&svg, "rect", "fault"),
+            partitions + kills,
+            "{name}"
+        );
         let rects = svg.descendants().filter(|node| node.has_tag_name("rect"));
-        let partition = rects.filter(|rect| rect.attribute("fill") == Some("#E9DCA0"));
-        assert_eq!(partition.count(), partitions + 1, "with the legend: {name}");
+        let partition_rects = rects.filter(|rect| rect.attribute("fill") == Some("#E9DCA0"));
+        assert_eq!(
+            partition_rects.count(),
+            partitions + 1,
+            "with the legend: {name}"
+        );
         let labels = svg.descendants().filter(|node| node.has_tag_name("text"));
         let label_count = labels
             .filter(|node| node.text() == Some("partition"))
             .count();
         assert_eq!(label_count, 1, "{name}");
     }
-    let faults = reports.data("timeline.html")["faults"].clone();
+    let faults = reports.embedded_json("timeline.html")["faults"].clone();
     let faults = faults.as_array().unwrap();
     assert_eq!(faults.len(), partitions + kills);
 }
 
 #[test]
-fn index_gives_the_reason_and_every_link_has_a_target() {
-    let run = gossip(20.0);
-    let reports = Reports::of(&run);
+fn index_page_explains_the_failure_and_has_no_broken_links() {
+    let run = simulate_hostile_gossip(20.0);
+    let reports = Reports::from_run(&run);
     let page = reports.read("index.html");
-    let failed = run
+    let failed_operation = run
         .history()
         .pairs()
-        .find(|(_, end)| end.is_some_and(|op| op.kind == Kind::Fail));
-    let invocation_index = failed.unwrap().0.index;
+        .find(|(_, completion)| completion.is_some_and(|op| op.kind == Kind::Fail));
+    let invocation_index = failed_operation.unwrap().0.index;
     assert!(
         page.contains(&format!("timeline.html#i{invocation_index}")),
         "{page}"
     );
-    let (links, operations) = (links::of(&page), links::operations(&reports));
+    let (links, operations) = (links::extract(&page), links::operation_indexes(&reports));
     assert!(links.len() > 10, "{links:?}");
     assert!(!links.contains("messages.svg"));
     for link in links {
-        links::check(&reports, &operations, &link);
+        links::assert_target_exists(&reports, &operations, &link);
     }
     assert!(reports.results.explanation().is_some() && page.contains("<h2>Why</h2>"));
     let perf = reports.results.attached("perf").unwrap();
@@ -113,7 +121,7 @@ fn index_gives_the_reason_and_every_link_has_a_target() {
 }
 
 #[test]
-fn unwritable_report_is_a_warning_and_does_not_change_the_verdict() {
+fn unwritable_report_warns_without_changing_the_verdict() {
     let history = History::default();
     let mut results = check::check(
         &history,
@@ -131,8 +139,8 @@ fn unwritable_report_is_a_warning_and_does_not_change_the_verdict() {
         failure: None,
         warnings: &[],
     };
-    let nowhere = Path::new("/nonexistent/directory");
-    let warnings = internal::write(nowhere, &summary, Some(&mut results));
+    let missing_directory = Path::new("/nonexistent/directory");
+    let warnings = internal::write(missing_directory, &summary, Some(&mut results));
     assert_eq!(warnings.len(), 6, "{warnings:?}");
     for name in ["timeline.html", "latency-raw.svg"] {
         let mentions_file = |warning: &String| warning.contains(name);
@@ -148,7 +156,7 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
     let text = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n0 ok read [1]";
     let history = eddy_judge::notation::history(text);
     let settings = Settings::of_history(&workload::GSet);
-    let page = |kind| {
+    let render_index = |kind| {
         let directory = tempfile::tempdir().unwrap();
         let summary = RunSummary {
             workload: "g-set",
@@ -170,14 +178,14 @@ fn valid_run_is_not_green_if_a_warning_proves_a_bug() {
         assert!(page.contains("the example"), "{page}");
         page
     };
-    let is_green = |kind| page(kind).contains("class=\"verdict valid\"");
+    let is_green = |kind| render_index(kind).contains("class=\"verdict valid\"");
     assert!(!is_green(WarningKind::TwoLeaders));
     assert!(is_green(WarningKind::LateReply));
 }
 
 #[test]
-fn aborted_run_has_pages_with_the_reason() {
-    let run = gossip(20.0);
+fn aborted_run_report_shows_the_reason() {
+    let run = simulate_hostile_gossip(20.0);
     let directory = tempfile::tempdir().unwrap();
     let failure = anyhow::anyhow!("node <n0> crashed");
     let summary = RunSummary {
@@ -201,16 +209,16 @@ fn aborted_run_has_pages_with_the_reason() {
 }
 
 #[test]
-fn each_key_has_its_history_and_each_anomaly_its_text() {
+fn per_key_histories_and_anomaly_files_are_written() {
     let read = |text: &str| history::read_edn(text).unwrap();
-    let keys = read(
+    let register_history = read(
         "{:process 0 :type :invoke :f :write :value [\"../x\" 1] :time 0}
          {:process 0 :type :ok :f :write :value [\"../x\" 1] :time 1}
          {:process 0 :type :invoke :f :read :value [7 nil] :time 2}
          {:process :nemesis :type :info :f :start-partition :value nil :time 2}
          {:process 0 :type :ok :f :read :value [7 3] :time 3}",
     );
-    let reports = Reports::write(&keys, None, &workload::LinKv);
+    let reports = Reports::write(&register_history, None, &workload::LinKv);
     assert_eq!(reports.warnings, [""; 0]);
     let history = reports.read("independent/7/history.edn");
     let functions = history::read_edn(&history).unwrap();
@@ -228,24 +236,29 @@ fn each_key_has_its_history_and_each_anomaly_its_text() {
             .contains(":valid? true")
     );
 
-    let txns = read(
+    let txn_history = read(
         "{:process 0 :type :invoke :f :txn :value [[:append 1 1]] :time 0}
          {:process 0 :type :fail :f :txn :value [[:append 1 1]] :time 1}
          {:process 0 :type :invoke :f :txn :value [[:r 1 nil]] :time 2}
          {:process 0 :type :ok :f :txn :value [[:r 1 [1]]] :time 3}",
     );
-    let reports = Reports::write(&txns, None, &workload::TxnListAppend);
+    let reports = Reports::write(&txn_history, None, &workload::TxnListAppend);
     let text = reports.read("elle/G1a.txt");
     assert!(text.contains("found: 1"), "{text}");
 }
 
-/// Creates an operation of process `p` that takes `latency`.
-fn pair(at: Duration, latency: Duration, p: u64, value: Edn) -> [Operation; 2] {
-    [(Kind::Invoke, at), (Kind::Ok, at + latency)].map(|(kind, time)| Operation {
+/// Returns the invocation and the completion of a read that starts at `start` and takes `latency`.
+fn read_operation(
+    start: Duration,
+    latency: Duration,
+    process_id: u64,
+    value: Edn,
+) -> [Operation; 2] {
+    [(Kind::Invoke, start), (Kind::Ok, start + latency)].map(|(kind, time)| Operation {
         index: 0,
         time,
         kind,
-        process: Process::Client(p),
+        process: Process::Client(process_id),
         f: "read".into(),
         value: value.clone(),
         error: None,
@@ -255,11 +268,11 @@ fn pair(at: Duration, latency: Duration, p: u64, value: Edn) -> [Operation; 2] {
 }
 
 #[test]
-fn pages_of_a_hundred_thousand_operations_are_bounded_and_complete() {
+fn large_history_report_is_complete_and_bounded_in_size() {
     let value: Edn = "long ".repeat(200).into();
     let operations = (0..100_000u64).flat_map(|i| {
         let latency = Duration::from_nanos(1_000_000 + i.wrapping_mul(7_919_317) % 900_000_000);
-        pair(
+        read_operation(
             Duration::from_micros(200 * i),
             latency,
             i % 50,
@@ -267,39 +280,39 @@ fn pages_of_a_hundred_thousand_operations_are_bounded_and_complete() {
         )
     });
     let reports = Reports::write(&History::new(operations), None, &workload::GSet);
-    assert!(reports.size("latency-raw.svg") < 1_000_000);
-    assert!(reports.size("latency-quantiles.svg") < 100_000);
-    assert!(reports.size("rate.svg") < 100_000);
-    assert!(reports.size("timeline.html") < 20_000_000);
-    let timeline = reports.data("timeline.html");
+    assert!(reports.file_size("latency-raw.svg") < 1_000_000);
+    assert!(reports.file_size("latency-quantiles.svg") < 100_000);
+    assert!(reports.file_size("rate.svg") < 100_000);
+    assert!(reports.file_size("timeline.html") < 20_000_000);
+    let timeline = reports.embedded_json("timeline.html");
     assert_eq!(timeline["ops"]["i"].as_array().unwrap().len(), 100_000);
 }
 
 #[test]
-fn every_golden_history_can_be_drawn() {
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench/tests/golden");
-    let mut drawn = 0;
-    for folder in fs::read_dir(golden).unwrap() {
+fn every_golden_history_can_be_rendered() {
+    let golden_directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench/tests/golden");
+    let mut history_count = 0;
+    for folder in fs::read_dir(golden_directory).unwrap() {
         let folder = folder.unwrap().path();
         let history = history::read_file(&folder.join("history.edn.gz")).unwrap();
-        // Any workload will do, because it determines only the title here.
+        // Any workload will do, because the workload only affects the title here.
         let reports = Reports::write(&history, None, &workload::Echo);
         assert_eq!(reports.warnings, [""; 0], "{}", folder.display());
         for name in ["latency-raw.svg", "latency-quantiles.svg", "rate.svg"] {
-            parse(&reports.read(name));
+            parse_svg(&reports.read(name));
         }
-        let timeline = reports.data("timeline.html");
+        let timeline = reports.embedded_json("timeline.html");
         let operations = timeline["ops"]["i"].as_array().unwrap().len();
         assert_eq!(operations, history.pairs().count(), "{}", folder.display());
-        drawn += 1;
+        history_count += 1;
     }
-    assert!(drawn > 10);
+    assert!(history_count > 10);
 }
 
 #[test]
-fn empty_history_can_be_drawn() {
+fn empty_history_can_be_rendered() {
     let reports = Reports::write(&History::default(), None, &workload::Kafka);
     assert_eq!(reports.warnings, [""; 0]);
-    parse(&reports.read("latency-raw.svg"));
-    parse(&reports.read("rate.svg"));
+    parse_svg(&reports.read("latency-raw.svg"));
+    parse_svg(&reports.read("rate.svg"));
 }

@@ -1,5 +1,5 @@
-//! Runs the unit tests, type checks and lints of the pages' JavaScript, which need Node.js. Also tests the repository's
-//! shell scripts and workflows.
+//! Runs unit tests, type checks and lints on the JavaScript in Eddy's web pages. These checks need Node.js. Also tests
+//! the repository's shell scripts and workflows.
 
 use std::fs::Permissions;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -7,54 +7,54 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use super::limited::{self, find, skipped};
+use super::limited::{self, find_program, skipped};
 
-const LIMIT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-fn assets() -> PathBuf {
+fn assets_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src/report/assets")
 }
 
-/// Runs a check in a directory of scripts, and panics with its output if it fails.
-fn check(directory: &Path, program: &Path, arguments: &[&str]) {
+/// Runs a program in `directory`. If the program fails, panics with its output.
+fn assert_succeeds(directory: &Path, program: &Path, arguments: &[&str]) {
     let mut command = Command::new(program);
-    let finished = limited::run(command.args(arguments).current_dir(directory), LIMIT);
-    let output = format!("{}{}", finished.stdout, finished.stderr);
-    assert!(finished.status.success(), "{}: {output}", program.display());
+    let result = limited::run_with_timeout(command.args(arguments).current_dir(directory), TIMEOUT);
+    let output = format!("{}{}", result.stdout, result.stderr);
+    assert!(result.status.success(), "{}: {output}", program.display());
 }
 
 #[test]
-fn tests_of_scripts_pass() {
-    match find(&["node"]) {
-        Some(node) => check(&assets(), &node, &["--test", "tests/"]),
+fn javascript_unit_tests_pass() {
+    match find_program(&["node"]) {
+        Some(node) => assert_succeeds(&assets_directory(), &node, &["--test", "tests/"]),
         None => skipped("the tests of scripts need node"),
     }
 }
 
 #[test]
 #[ignore = "needs npm packages; `make ci` runs it"]
-fn scripts_have_consistent_types_and_no_lints() {
-    let tools = assets().join("node_modules/.bin");
-    if find(&["node"]).is_none() || !tools.join("tsc").exists() {
+fn javascript_passes_type_checks_and_lints() {
+    let tools = assets_directory().join("node_modules/.bin");
+    if find_program(&["node"]).is_none() || !tools.join("tsc").exists() {
         skipped(
             "the types and lints of scripts need node and, once, \
              npm ci --prefix maelstrom/src/report/assets",
         );
         return;
     }
-    for pages in [".", "../../live/assets"] {
-        let directory = assets().join(pages);
-        check(&directory, &tools.join("tsc"), &[]);
-        check(&directory, &tools.join("oxlint"), &["--deny-warnings"]);
+    for relative_path in [".", "../../live/assets"] {
+        let directory = assets_directory().join(relative_path);
+        assert_succeeds(&directory, &tools.join("tsc"), &[]);
+        assert_succeeds(&directory, &tools.join("oxlint"), &["--deny-warnings"]);
     }
 }
 
 #[test]
 #[ignore = "needs actionlint; `make ci` runs it"]
-fn workflows_have_no_lints() {
+fn workflows_pass_lints() {
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    match find(&["actionlint"]) {
-        Some(actionlint) => check(&repository, &actionlint, &[]),
+    match find_program(&["actionlint"]) {
+        Some(actionlint) => assert_succeeds(&repository, &actionlint, &[]),
         None => skipped("the GitHub workflows need actionlint on the PATH"),
     }
 }
@@ -62,14 +62,14 @@ fn workflows_have_no_lints() {
 #[test]
 fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
     let tools = ["bash", "curl", "bzip2", "mktemp", "cut", "rm", "dirname"];
-    let found = tools.map(|name| find(&[name]));
-    if found.iter().any(Option::is_none) {
+    let tool_paths = tools.map(|name| find_program(&[name]));
+    if tool_paths.iter().any(Option::is_none) {
         return skipped("the script needs curl and bzip2");
     }
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     std::fs::create_dir(path("bin")).unwrap();
-    for (name, tool) in tools.iter().zip(found) {
+    for (name, tool) in tools.iter().zip(tool_paths) {
         symlink(tool.unwrap(), path("bin").join(name)).unwrap();
     }
     let shasum = "#!/bin/sh\n[ \"$1 $2\" = '-a 256' ] && echo \"abc123  $3\"\n";
@@ -87,18 +87,18 @@ fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
             "MAELSTROM_URL",
             format!("file://{}", path("archive").display()),
         );
-    let finished = limited::run(&mut command, LIMIT);
+    let result = limited::run_with_timeout(&mut command, TIMEOUT);
     assert!(
-        finished.stderr.contains("has SHA-256 abc123, expected"),
+        result.stderr.contains("has SHA-256 abc123, expected"),
         "{}",
-        finished.stderr
+        result.stderr
     );
 }
 
 #[test]
 fn book_script_keeps_cargo_output_out_of_the_site_directory() {
-    // A fake `cargo`. `build` creates Cargo's output directories, and `run` succeeds only if the site's directory is
-    // empty.
+    // In this fake Cargo, `cargo build` creates the output directories, and `cargo run` succeeds only if the site
+    // directory is empty.
     let cargo = r#"#!/bin/sh
         to=${CARGO_TARGET_DIR:-target}
         case $1 in
@@ -115,6 +115,6 @@ fn book_script_keeps_cargo_output_out_of_the_site_directory() {
     std::fs::write(path("cargo"), cargo).unwrap();
     std::fs::set_permissions(path("cargo"), Permissions::from_mode(0o755)).unwrap();
     let command = "CARGO=./cargo WASM_CARGO=./cargo CARGO_TARGET_DIR= BOOK_MODULE= scripts/book";
-    check(directory.path(), Path::new("sh"), &["-c", command]);
+    assert_succeeds(directory.path(), Path::new("sh"), &["-c", command]);
     assert!(path("target/wasm/book/deps").is_dir(), "the build is kept");
 }

@@ -31,8 +31,8 @@ impl Server {
         let mut child = command.spawn().expect("a shell can be run");
         let mut line = String::new();
         let output = child.stdout.take().expect("a pipe");
-        let read = BufReader::new(output).read_line(&mut line);
-        read.expect("eddy prints a line");
+        let read_result = BufReader::new(output).read_line(&mut line);
+        read_result.expect("eddy prints a line");
         let (_, address) = line.split_once("http://").expect("an address");
         let (host, _) = address.split_once('/').expect("an address");
         let host = host.to_owned();
@@ -65,18 +65,18 @@ fn server_recovers_from_file_descriptor_exhaustion() {
         let mut connection = server.connect();
         let request = format!("{method} / HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
         connection.write_all(request.as_bytes()).expect("sent");
-        let mut answer = String::new();
-        connection.read_to_string(&mut answer).expect("an answer");
+        let mut response = String::new();
+        connection.read_to_string(&mut response).expect("an answer");
         assert!(
-            answer.starts_with(&format!("HTTP/1.1 {status}")),
-            "{answer}"
+            response.starts_with(&format!("HTTP/1.1 {status}")),
+            "{response}"
         );
     }
 }
 
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn browser_finds_a_run_by_its_verdict_and_lists_its_messages() {
+fn browser_can_filter_runs_and_list_messages() {
     let Some(mut page) = Browser::open() else {
         return;
     };
@@ -85,40 +85,40 @@ fn browser_finds_a_run_by_its_verdict_and_lists_its_messages() {
         "test -w echo --bin NODE --node-count 1 --rate 20 --time-limit 1 --seed 4 --label Ann";
     eddy.run(run).expect(0, &["looks good"]);
     let server = Server::start(&eddy, "exec $0 serve --port 0");
-    let is_ready = "document.documentElement.dataset.ready === 'true'";
-    page.go(&format!("http://{}/", server.host));
-    page.until("the list is there", is_ready);
+    let ready_expression = "document.documentElement.dataset.ready === 'true'";
+    page.navigate(&format!("http://{}/", server.host));
+    page.wait_until("the list is there", ready_expression);
     for (text, count) in [("ann valid", 1), ("invalid", 0)] {
-        page.run(&format!(
+        page.evaluate(&format!(
             "{{ const filter = document.getElementById('filter'); filter.value = '{text}'; filter.dispatchEvent(new Event('input')); }}"
         ));
-        page.until(
+        page.wait_until(
             text,
             &format!("document.getElementById('count').textContent === '{count} runs'"),
         );
     }
-    let run = page.run("document.querySelector('#runs a').href");
-    let run = run.as_str().expect("an address");
-    page.go(&format!("{run}messages.html"));
-    page.until("the player is there", is_ready);
-    page.until(
+    let run_url = page.evaluate("document.querySelector('#runs a').href");
+    let run_url = run_url.as_str().expect("an address");
+    page.navigate(&format!("{run_url}messages.html"));
+    page.wait_until("the player is there", ready_expression);
+    page.wait_until(
         "the list of messages has room",
         "document.getElementById('list')?.clientHeight > 100",
     );
-    page.go(&format!("http://{}/students", server.host));
-    page.until(
+    page.navigate(&format!("http://{}/students", server.host));
+    page.wait_until(
         "the table has the student",
         "document.querySelector('tbody tr')?.textContent.includes('Annvalid') === true",
     );
-    assert_eq!(page.errors(), [""; 0]);
+    assert_eq!(page.take_errors(), [""; 0]);
 }
 
 #[test]
-fn interrupt_ends_the_first_process_of_a_container() {
+fn sigint_stops_the_server_when_it_runs_as_pid_1() {
     let unshare_probe = Command::new("unshare")
         .args(["--pid", "--fork", "true"])
         .output();
-    if !unshare_probe.is_ok_and(|outcome| outcome.status.success()) {
+    if !unshare_probe.is_ok_and(|output| output.status.success()) {
         return skipped("running as PID 1 needs permission to unshare");
     }
     let eddy = Eddy::new();
@@ -128,6 +128,6 @@ fn interrupt_ends_the_first_process_of_a_container() {
     );
     let group = Pid::from_child(&server.child);
     kill_process_group(group, Signal::INT).expect("a signal can be sent");
-    let outcome = || server.child.try_wait().expect("a child can be waited for");
-    assert_eq!(wait_for("the end of eddy", outcome).code(), Some(130));
+    let exit_status = || server.child.try_wait().expect("a child can be waited for");
+    assert_eq!(wait_for("the end of eddy", exit_status).code(), Some(130));
 }

@@ -1,4 +1,4 @@
-//! Checks that the shards of a job together run the same seeds as a single process.
+//! Checks that splitting a job's seeds across shards gives the same results as running them in one process.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,8 @@ impl Node for Echo {
     }
 }
 
-/// The job that the tests below split over processes. It fails for the seed in `SHARDS_FAIL_AT`.
+/// The tests below run this test as a sharded job in child processes. It fails on the seed in the environment variable
+/// `SHARDS_FAIL_AT`.
 #[test]
 fn small_job() {
     let failing_seed = std::env::var("SHARDS_FAIL_AT").ok();
@@ -47,7 +48,7 @@ fn small_job() {
 }
 
 /// Starts the whole job or one shard of it.
-fn start(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) -> Child {
+fn spawn_job(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) -> Child {
     let mut job = Command::new(std::env::current_exe().expect("a test has a program"));
     job.args(["--exact", "shards::small_job"])
         .env("EDDY_RESULTS", results)
@@ -64,14 +65,14 @@ fn start(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) -> Chi
 }
 
 /// Runs three shards in parallel processes, and returns the paths of their result files.
-fn three_shards(directory: &Path, failing_seed: Option<&str>) -> Vec<PathBuf> {
-    let parts = ["1/3", "2/3", "3/3"];
+fn run_three_shards(directory: &Path, failing_seed: Option<&str>) -> Vec<PathBuf> {
+    let shards = ["1/3", "2/3", "3/3"];
     let files: Vec<PathBuf> = (1..=3)
         .map(|n| directory.join(format!("{n}.jsonl")))
         .collect();
-    let jobs = parts.iter().zip(&files);
+    let jobs = shards.iter().zip(&files);
     let jobs: Vec<Child> = jobs
-        .map(|(shard, file)| start(Some(shard), file, failing_seed))
+        .map(|(shard, file)| spawn_job(Some(shard), file, failing_seed))
         .collect();
     for mut job in jobs {
         job.wait().expect("the job ends");
@@ -79,7 +80,7 @@ fn three_shards(directory: &Path, failing_seed: Option<&str>) -> Vec<PathBuf> {
     files
 }
 
-fn merge(files: &[PathBuf]) -> Output {
+fn merge_results(files: &[PathBuf]) -> Output {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/merge-seeds");
     Command::new(script)
         .args(files)
@@ -88,51 +89,53 @@ fn merge(files: &[PathBuf]) -> Output {
 }
 
 /// Returns the first line of the merge output, without the elapsed time.
-fn totals(merged: &Output) -> String {
+fn totals_line(merged: &Output) -> String {
     let text = String::from_utf8_lossy(&merged.stdout);
     let first = text.lines().next().unwrap_or_default();
-    let before = first.split(" s virtual").next().unwrap_or_default();
-    before.split_whitespace().collect::<Vec<_>>().join(" ")
+    let totals = first.split(" s virtual").next().unwrap_or_default();
+    totals.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[test]
 fn merged_shards_match_a_single_process() {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
     let unsharded = directory.path().join("whole.jsonl");
-    start(None, &unsharded, None).wait().expect("the job ends");
+    spawn_job(None, &unsharded, None)
+        .wait()
+        .expect("the job ends");
     let (unsharded, merged) = (
-        merge(&[unsharded]),
-        merge(&three_shards(directory.path(), None)),
+        merge_results(&[unsharded]),
+        merge_results(&run_three_shards(directory.path(), None)),
     );
     assert!(
         unsharded.status.success() && merged.status.success(),
         "{merged:?}"
     );
     assert!(
-        totals(&unsharded).starts_with("ok 11 runs"),
+        totals_line(&unsharded).starts_with("ok 11 runs"),
         "{unsharded:?}"
     );
-    assert_eq!(totals(&unsharded), totals(&merged));
+    assert_eq!(totals_line(&unsharded), totals_line(&merged));
 }
 
 #[test]
-fn failures_and_missing_shards_fail_the_merge() {
+fn merge_fails_on_a_failed_or_missing_shard() {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
-    let files = three_shards(directory.path(), Some("7"));
-    let merged = merge(&files);
+    let files = run_three_shards(directory.path(), Some("7"));
+    let merged = merge_results(&files);
     let text = String::from_utf8_lossy(&merged.stdout);
     assert_eq!(merged.status.code(), Some(1), "{text}");
     assert!(
         text.contains("seed 7") && text.contains("EDDY_SEED=7 "),
         "{text}"
     );
-    let passed = files.iter().filter(|file| {
+    let passing_files = files.iter().filter(|file| {
         let text = fs::read_to_string(file).expect("each part writes its results");
         text.contains("\"failure\":null")
     });
-    let passed: Vec<PathBuf> = passed.cloned().collect();
-    assert_eq!(passed.len(), 2);
-    let merged = merge(&passed);
+    let passing_files: Vec<PathBuf> = passing_files.cloned().collect();
+    assert_eq!(passing_files.len(), 2);
+    let merged = merge_results(&passing_files);
     let text = String::from_utf8_lossy(&merged.stdout);
     assert_eq!(merged.status.code(), Some(1), "{text}");
     assert!(text.contains("PARTS MISSING"), "{text}");

@@ -1,5 +1,5 @@
-//! Tests the starter node of each language whose toolchain is installed. The test adds a handler that forwards lin-kv
-//! requests to the `lin-kv` service.
+//! Tests the starter node that `eddy new` generates, for each language whose toolchain is installed. The test adds a
+//! handler that forwards lin-kv requests to the `lin-kv` service.
 
 use std::fs;
 use std::path::Path;
@@ -9,18 +9,18 @@ use eddy_bench::host::SupervisedHost;
 
 /// How to build, extend and run the starter of one language.
 struct Language {
-    /// The name for `eddy new`.
+    /// The value for `eddy new --lang`.
     name: &'static str,
     /// The programs that have to be installed.
     tools: &'static [&'static str],
     /// The node's source file.
     file: &'static str,
     /// The command that builds the node in its directory.
-    build: &'static str,
+    build_command: &'static str,
     /// The executable to pass to `--bin`.
     program: &'static str,
-    /// The code that starts the `echo` handler, and the forwarding handler to insert before it.
-    forward: [&'static str; 2],
+    /// A snippet that marks the start of the `echo` handler, and the forwarding code to insert before that snippet.
+    forwarding_patch: [&'static str; 2],
 }
 
 const LANGUAGES: [Language; 5] = [
@@ -28,9 +28,9 @@ const LANGUAGES: [Language; 5] = [
         name: "python",
         tools: &["python3"],
         file: "node.py",
-        build: "true",
+        build_command: "true",
         program: "node.py",
-        forward: [
+        forwarding_patch: [
             "    if request[\"type\"] == \"echo\"",
             "    if \"key\" in request:\n        return await call(\"lin-kv\", request)\n",
         ],
@@ -39,9 +39,9 @@ const LANGUAGES: [Language; 5] = [
         name: "javascript",
         tools: &["node"],
         file: "node.js",
-        build: "true",
+        build_command: "true",
         program: "node.js",
-        forward: [
+        forwarding_patch: [
             "  switch (request.type)",
             "  if ('key' in request) return cx.call('lin-kv', request);\n",
         ],
@@ -50,9 +50,9 @@ const LANGUAGES: [Language; 5] = [
         name: "go",
         tools: &["go"],
         file: "node.go",
-        build: "go build -o node",
+        build_command: "go build -o node",
         program: "node",
-        forward: [
+        forwarding_patch: [
             "\tswitch request[\"type\"]",
             "\tif _, ok := request[\"key\"]; ok {\n\t\treturn call(\"lin-kv\", request, time.Second)\n\t}\n",
         ],
@@ -61,9 +61,9 @@ const LANGUAGES: [Language; 5] = [
         name: "java",
         tools: &["javac", "java"],
         file: "Node.java",
-        build: "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node",
+        build_command: "javac Node.java && printf '#!/bin/sh\\nexec java -cp \"${0%%/*}\" Node\\n' > node && chmod +x node",
         program: "node",
-        forward: [
+        forwarding_patch: [
             "        switch (text(request.get(\"type\")))",
             "        if (request.containsKey(\"key\")) return fields(call(\"lin-kv\", fields(request), 1000));\n",
         ],
@@ -72,9 +72,9 @@ const LANGUAGES: [Language; 5] = [
         name: "cpp",
         tools: &["c++"],
         file: "node.cpp",
-        build: "c++ -std=c++17 -pthread -o node node.cpp",
+        build_command: "c++ -std=c++17 -pthread -o node node.cpp",
         program: "node",
-        forward: [
+        forwarding_patch: [
             "    std::string type = ",
             "    if (request.count(\"key\")) return fields(call(\"lin-kv\", fields(request)).value());\n",
         ],
@@ -94,7 +94,7 @@ fn is_installed(program: &str) -> bool {
     status.is_ok_and(|status| status.success())
 }
 
-fn assert_runs(command: &mut Command) -> String {
+fn assert_succeeds(command: &mut Command) -> String {
     let output = command.output().expect("the program can be started");
     let text = [output.stdout, output.stderr].concat();
     let text = String::from_utf8_lossy(&text).into_owned();
@@ -105,7 +105,7 @@ fn assert_runs(command: &mut Command) -> String {
 /// Runs a workload against the node for one second, and asserts that the run is valid.
 fn assert_passes(language: &Language, directory: &Path, workload: &str) {
     // Use a high rate, because the run is not valid unless at least one compare-and-set succeeds.
-    let text = assert_runs(
+    let text = assert_succeeds(
         Command::new(env!("CARGO_BIN_EXE_eddy"))
             .args(["test", "-w", workload, "--node-count", "1", "--rate", "200"])
             .args(["--time-limit", "1", "--bin"])
@@ -117,13 +117,13 @@ fn assert_passes(language: &Language, directory: &Path, workload: &str) {
     assert!(text.contains("Everything looks good!"), "{name}: {text}");
 }
 
-/// Simulates the same seed twice, with requests that overlap inside the node.
-fn assert_replays(language: &Language, directory: &Path) {
+/// Simulates the same seed twice with concurrent requests, and asserts that both runs have identical messages.
+fn assert_deterministic(language: &Language, directory: &Path) {
     if SupervisedHost::check_available().is_err() {
         return eddy_bench::skip::skipped("ptrace on Linux");
     }
-    let messages = || {
-        assert_runs(
+    let record_messages = || {
+        assert_succeeds(
             Command::new(env!("CARGO_BIN_EXE_eddy"))
                 .args([
                     "test",
@@ -149,34 +149,42 @@ fn assert_replays(language: &Language, directory: &Path) {
         );
         fs::read(directory.join("store/latest/messages.jsonl")).unwrap()
     };
-    assert!(messages() == messages(), "{}", language.name);
+    assert!(record_messages() == record_messages(), "{}", language.name);
 }
 
 #[test]
-fn starter_of_each_installed_language_answers_and_forwards_requests() {
+fn starter_nodes_reply_and_forward_requests() {
     let temp_dir = tempfile::tempdir().unwrap();
     for language in &LANGUAGES {
         let name = language.name;
-        if let Some(missing) = language.tools.iter().find(|tool| !is_installed(tool)) {
-            eddy_bench::skip::skipped(&format!("the {name} starter needs {missing}"));
+        if let Some(missing_tool) = language.tools.iter().find(|tool| !is_installed(tool)) {
+            eddy_bench::skip::skipped(&format!("the {name} starter needs {missing_tool}"));
             continue;
         }
-        let new = ["new", "--lang", name, name];
+        let new_arguments = ["new", "--lang", name, name];
         let eddy = env!("CARGO_BIN_EXE_eddy");
-        assert_runs(Command::new(eddy).args(new).current_dir(temp_dir.path()));
+        assert_succeeds(
+            Command::new(eddy)
+                .args(new_arguments)
+                .current_dir(temp_dir.path()),
+        );
         let directory = temp_dir.path().join(name);
         let file = directory.join(language.file);
         let text = fs::read_to_string(&file).unwrap();
-        let [anchor, handler] = language.forward;
+        let [anchor, handler] = language.forwarding_patch;
         assert!(text.contains(anchor), "{name}: {text}");
         let text = text.replacen(anchor, &format!("{handler}{anchor}"), 1);
         fs::write(&file, text).unwrap();
-        let build = ["-c", language.build];
-        assert_runs(Command::new("sh").args(build).current_dir(&directory));
+        let build_arguments = ["-c", language.build_command];
+        assert_succeeds(
+            Command::new("sh")
+                .args(build_arguments)
+                .current_dir(&directory),
+        );
         assert_passes(language, &directory, "echo");
         let states = fs::read_to_string(directory.join("store/latest/states.jsonl")).unwrap();
         assert!(states.contains("{\"last\":"), "{name}: {states}");
         assert_passes(language, &directory, "lin-kv");
-        assert_replays(language, &directory);
+        assert_deterministic(language, &directory);
     }
 }

@@ -1,4 +1,4 @@
-//! Tests the output files of a run, compatibility with runs of earlier releases, and cleanup after a run.
+//! Tests the output files of a run, compatibility with runs stored by earlier releases, and cleanup after a run.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -7,21 +7,21 @@ use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
-use crate::limited::{find, skipped};
-use crate::processes::{Eddy, Running, is_running, wait_for};
+use crate::limited::{find_program, skipped};
+use crate::processes::{Eddy, EddyProcess, is_running, wait_for};
 
 /// Writes a shell script that runs `prologue` and then executes a correct node.
 fn write_node(eddy: &Eddy, prologue: &str) {
-    let node = crate::processes::node();
+    let node = crate::processes::misbehaving_node_path();
     let script = format!("#!/bin/sh\n{prologue}\nexec '{}'\n", node.display());
     fs::write(eddy.path("node.sh"), script).unwrap();
     fs::set_permissions(eddy.path("node.sh"), Permissions::from_mode(0o755)).unwrap();
 }
 
-const ECHO: &str = "test -w echo --bin ./node.sh --node-count 1 --time-limit 1 --rate 10";
+const ECHO_TEST: &str = "test -w echo --bin ./node.sh --node-count 1 --time-limit 1 --rate 10";
 
 #[test]
-fn whole_states_and_changes_are_stored_as_changes_and_exported_whole() {
+fn states_are_stored_as_deltas_and_exported_in_full() {
     let eddy = Eddy::new();
     let full_state = |end: u64| json!({ "has": Vec::from_iter(0..end) });
     let lines = [
@@ -30,7 +30,7 @@ fn whole_states_and_changes_are_stored_as_changes_and_exported_whole() {
         r#"state += {"has":[101]}"#.to_owned(),
     ];
     write_node(&eddy, &format!("echo '{}' >&2", lines.join("\n")));
-    eddy.run(ECHO).expect(0, &[]);
+    eddy.run(ECHO_TEST).expect(0, &[]);
 
     let stored = fs::read_to_string(eddy.path("store/latest/states.jsonl")).unwrap();
     let changes = stored
@@ -49,10 +49,10 @@ fn whole_states_and_changes_are_stored_as_changes_and_exported_whole() {
 }
 
 #[test]
-fn stored_json_history_equals_the_export_without_the_edn_key() {
+fn stored_json_history_matches_the_export_except_for_the_edn_key() {
     let eddy = Eddy::new();
     eddy.run("test -w lin-kv --bin NODE --node-count 1 --concurrency 2 --time-limit 1 --rate 50");
-    let rows = |text: &str| -> Vec<Json> {
+    let parse_rows = |text: &str| -> Vec<Json> {
         let mut rows: Vec<Json> = text.lines().map(|line| line.parse().unwrap()).collect();
         for row in &mut rows {
             row.as_object_mut().unwrap().remove("edn");
@@ -61,13 +61,16 @@ fn stored_json_history_equals_the_export_without_the_edn_key() {
     };
     let stored = fs::read_to_string(eddy.path("store/latest/history.jsonl")).unwrap();
     assert!(!stored.lines().next().unwrap().contains("edn"), "{stored}");
-    assert_eq!(rows(&stored), rows(&eddy.run("export history").text));
+    assert_eq!(
+        parse_rows(&stored),
+        parse_rows(&eddy.run("export history").text)
+    );
     let page = fs::read_to_string(eddy.path("store/latest/index.html")).unwrap();
     assert!(page.contains("history.jsonl"));
 }
 
 #[test]
-fn run_of_release_0_1_is_readable_and_exports_unchanged() {
+fn version_0_1_run_is_readable_and_is_exported_unchanged() {
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/with-states");
     let eddy = Eddy::new();
     let run = "store/broadcast/20261227T000000.000+0000";
@@ -87,8 +90,8 @@ fn run_of_release_0_1_is_readable_and_exports_unchanged() {
         eddy.run(&format!("export states {run}")).text,
         read("states.jsonl")
     );
-    let printed = eddy.run(&format!("messages {run} --states --json")).text;
-    let states = printed.lines().filter(|line| line.contains(r#""state":"#));
+    let output = eddy.run(&format!("messages {run} --states --json")).text;
+    let states = output.lines().filter(|line| line.contains(r#""state":"#));
     assert_eq!(states.count(), read("states.jsonl").lines().count() - 1);
     for input in [run.to_owned(), format!("{run}/history.jsonl")] {
         let analysis = eddy.run(&format!("analyze {input} --report report"));
@@ -109,99 +112,112 @@ fn run_of_release_0_1_is_readable_and_exports_unchanged() {
 }
 
 #[test]
-fn export_of_a_directory_that_is_not_a_run_says_what_was_expected() {
+fn export_without_a_stored_run_has_a_helpful_error() {
     let export = Eddy::new().run("export history");
     export.expect(254, &["store/latest has no history", "eddy list"]);
 }
 
 #[test]
-fn watch_replaces_only_its_own_previous_run() {
+fn watch_mode_replaces_only_its_own_previous_run() {
     let eddy = Eddy::new();
-    let runs = || {
+    let stored_runs = || {
         let entries = fs::read_dir(eddy.path("store/echo")).unwrap();
         let paths = entries.map(|entry| entry.unwrap().path());
         paths
             .filter(|path| !path.is_symlink())
             .collect::<BTreeSet<_>>()
     };
-    let await_tests = |count: usize| {
+    let wait_for_tests = |count: usize| {
         wait_for("the end of a test", || {
             let output = fs::read_to_string(eddy.path("output.txt")).ok()?;
             (output.matches("Watching").count() == count).then_some(())
         });
     };
     write_node(&eddy, "");
-    let mut watching = Running::start(&eddy, &format!("{ECHO} --watch"));
-    await_tests(1);
-    let first = runs();
-    eddy.run(ECHO).expect(0, &[]);
-    let other_commands_runs = &runs() - &first;
+    let mut watcher = EddyProcess::start(&eddy, &format!("{ECHO_TEST} --watch"));
+    wait_for_tests(1);
+    let initial_runs = stored_runs();
+    eddy.run(ECHO_TEST).expect(0, &[]);
+    let unrelated_runs = &stored_runs() - &initial_runs;
 
     write_node(&eddy, "# changed");
-    await_tests(2);
-    let remaining = runs();
+    wait_for_tests(2);
+    let remaining_runs = stored_runs();
     assert_eq!(
-        (first.len(), other_commands_runs.len(), remaining.len()),
+        (
+            initial_runs.len(),
+            unrelated_runs.len(),
+            remaining_runs.len()
+        ),
         (1, 1, 2)
     );
-    assert!(remaining.is_disjoint(&first) && remaining.is_superset(&other_commands_runs));
+    assert!(
+        remaining_runs.is_disjoint(&initial_runs) && remaining_runs.is_superset(&unrelated_runs)
+    );
     assert!(eddy.path("store/latest/index.html").is_file());
-    watching.signal("-INT");
-    watching.wait();
-    assert_eq!(runs(), remaining);
+    watcher.send_signal("-INT");
+    watcher.wait();
+    assert_eq!(stored_runs(), remaining_runs);
 }
 
 #[test]
-fn store_above_1_gb_is_mentioned_once_and_kept() {
+fn store_over_1_gb_is_reported_once_but_not_deleted() {
     let eddy = Eddy::new();
     write_node(&eddy, "");
     fs::create_dir_all(eddy.path("store/old/run")).unwrap();
     // A sparse file takes no space.
-    let large = fs::File::create(eddy.path("store/old/run/history.edn")).unwrap();
-    for (bytes, mentions) in [(900_000_000, 0), (1_200_000_000, 1)] {
-        large.set_len(bytes).unwrap();
-        let output = Running::start(&eddy, &format!("{ECHO} --test-count 2"))
+    let large_file = fs::File::create(eddy.path("store/old/run/history.edn")).unwrap();
+    for (bytes, expected_mentions) in [(900_000_000, 0), (1_200_000_000, 1)] {
+        large_file.set_len(bytes).unwrap();
+        let output = EddyProcess::start(&eddy, &format!("{ECHO_TEST} --test-count 2"))
             .wait()
             .text;
-        assert_eq!(output.matches("rm -r store").count(), mentions, "{output}");
-        assert_eq!(output.matches("store/ holds 1.2 GB").count(), mentions);
+        assert_eq!(
+            output.matches("rm -r store").count(),
+            expected_mentions,
+            "{output}"
+        );
+        assert_eq!(
+            output.matches("store/ holds 1.2 GB").count(),
+            expected_mentions
+        );
         assert!(!output.lines().last().unwrap().contains("store/ holds"));
     }
     assert!(eddy.path("store/old/run/history.edn").is_file());
 }
 
-/// Starts a run whose node has a child in its own session, ends the run with a signal, and waits for the child to exit.
-/// `launch` is a shell command that runs `$detach` in the background.
-fn assert_detached_child_ends(launch: &str, signal: &str) {
+/// Starts a run whose node spawns a child process in a new session. Then signals Eddy and waits for the child to exit.
+/// `launch_command` is a shell command that runs `$detach` in the background.
+fn assert_detached_child_exits(launch_command: &str, signal: &str) {
     // Use Perl to call `setsid`, because macOS has Perl but no `setsid` program.
-    if find(&["perl"]).is_none() {
+    if find_program(&["perl"]).is_none() {
         return skipped("a child that calls setsid needs perl");
     }
     let eddy = Eddy::new();
     let detach =
         r#"use POSIX; setsid; open my $f, ">", "pid"; print $f "$$\n"; close $f; sleep 300"#;
     fs::write(eddy.path("detach.pl"), detach).unwrap();
-    write_node(&eddy, &format!("detach='perl detach.pl'\n{launch}"));
-    let mut running = Running::start(&eddy, &ECHO.replace("limit 1", "limit 600"));
+    write_node(&eddy, &format!("detach='perl detach.pl'\n{launch_command}"));
+    let mut process = EddyProcess::start(&eddy, &ECHO_TEST.replace("limit 1", "limit 600"));
     let pid = wait_for("the child's process id", || {
         let text = fs::read_to_string(eddy.path("pid")).ok()?;
         text.strip_suffix('\n').map(str::to_owned)
     });
     assert!(is_running(&pid));
-    running.signal(signal);
-    running.wait();
+    process.send_signal(signal);
+    process.wait();
     wait_for("the end of the child", || (!is_running(&pid)).then_some(()));
 }
 
 #[test]
-fn daemon_of_a_node_ends_with_the_run_even_if_eddy_is_killed() {
+fn detached_child_exits_when_eddy_is_interrupted_or_killed() {
     for signal in ["-INT", "-KILL"] {
-        assert_detached_child_ends("($detach </dev/null >/dev/null 2>&1 &)", signal);
+        assert_detached_child_exits("($detach </dev/null >/dev/null 2>&1 &)", signal);
     }
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn detached_child_without_the_environment_ends_with_its_node() {
-    assert_detached_child_ends(r#"env -i PATH="$PATH" $detach &"#, "-INT");
+fn detached_child_with_a_cleared_environment_exits_with_its_node() {
+    assert_detached_child_exits(r#"env -i PATH="$PATH" $detach &"#, "-INT");
 }

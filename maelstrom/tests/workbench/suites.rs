@@ -21,14 +21,14 @@ rm -f store/latest
 ln -s echo/run$$ store/latest
 "#;
 
-fn script(directory: &Path, name: &str, text: &str) {
+fn write_script(directory: &Path, name: &str, text: &str) {
     let path = directory.join(name);
     fs::write(&path, text).expect("a script can be written");
     fs::set_permissions(&path, fs::Permissions::from_mode(0o755))
         .expect("a script can be made executable");
 }
 
-fn eddy(directory: &Path, arguments: &str) -> (Option<i32>, String) {
+fn run_eddy(directory: &Path, arguments: &str) -> (Option<i32>, String) {
     let output: Output = Command::new(env!("CARGO_BIN_EXE_eddy"))
         .args(arguments.split_whitespace())
         .current_dir(directory)
@@ -43,18 +43,18 @@ fn eddy(directory: &Path, arguments: &str) -> (Option<i32>, String) {
     )
 }
 
-fn test_directory() -> TempDir {
+fn create_test_directory() -> TempDir {
     let directory = tempfile::tempdir().expect("a temporary directory can be made");
-    script(directory.path(), "maelstrom", FAKE_MAELSTROM);
-    script(directory.path(), "echo", "#!/bin/sh\n");
+    write_script(directory.path(), "maelstrom", FAKE_MAELSTROM);
+    write_script(directory.path(), "echo", "#!/bin/sh\n");
     directory
 }
 
 #[test]
-fn maelstrom_runs_the_same_binary_with_the_same_options_and_fills_the_same_table() {
-    let dir = test_directory();
+fn suite_passes_options_to_maelstrom_and_reports_its_results() {
+    let dir = create_test_directory();
     let arguments = "suite echo --bench maelstrom --bin-dir . --json out.json -- --rate 7 -- -v";
-    let (code, text) = eddy(dir.path(), arguments);
+    let (code, text) = run_eddy(dir.path(), arguments);
     assert_eq!(code, Some(0), "{text}");
     let row = text.lines().find(|line| line.starts_with("echo "));
     let row = row.unwrap_or_else(|| panic!("the table has a row for echo:\n{text}"));
@@ -99,12 +99,12 @@ fn maelstrom_runs_the_same_binary_with_the_same_options_and_fills_the_same_table
 
 #[test]
 fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
-    let dir = test_directory();
-    let stand_in = FAKE_MAELSTROM
+    let dir = create_test_directory();
+    let fake_maelstrom = FAKE_MAELSTROM
         .replace("echo/run", "txn-rw-register/run")
         .replace(r#":echo, :value "a""#, ":txn, :value [[:r 1 nil]]")
         .replace(r#":echo, :value {:echo "a"}"#, ":txn, :value [[:r 1 0]]");
-    script(dir.path(), "maelstrom", &stand_in);
+    write_script(dir.path(), "maelstrom", &fake_maelstrom);
     let store = "store/upstream/store";
     for (arguments, expected) in [
         ("test 6a --bin echo --bench maelstrom", 1),
@@ -113,7 +113,7 @@ fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
         (&format!("list --store {store} --json"), 0),
         (&format!("compare {store}/latest {store}/latest"), 0),
     ] {
-        let (code, text) = eddy(dir.path(), arguments);
+        let (code, text) = run_eddy(dir.path(), arguments);
         assert_eq!(code, Some(expected), "{arguments}: {text}");
         assert!(
             text.contains("a warning proves a bug"),
@@ -123,22 +123,22 @@ fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
 }
 
 #[test]
-fn maelstrom_that_the_user_names_is_the_default_and_may_be_a_jar() {
-    let dir = test_directory();
-    let (code, text) = eddy(dir.path(), "suite echo --bin-dir .");
+fn maelstrom_env_var_selects_the_harness_and_accepts_a_jar() {
+    let dir = create_test_directory();
+    let (code, text) = run_eddy(dir.path(), "suite echo --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
         text.starts_with("Running on Maelstrom, because MAELSTROM names it."),
         "{text}"
     );
-    let (code, text) = eddy(
+    let (code, text) = run_eddy(
         dir.path(),
         "suite echo --bin-dir . --bench maelstrom -- --seed 7",
     );
     assert_eq!(code, Some(254), "{text}");
     assert!(text.contains("Maelstrom has no --seed"), "{text}");
 
-    script(dir.path(), "java", FAKE_MAELSTROM);
+    write_script(dir.path(), "java", FAKE_MAELSTROM);
     fs::write(dir.path().join("maelstrom.jar"), "").unwrap();
     let path = format!(
         "{}:{}",
@@ -164,8 +164,8 @@ fn maelstrom_that_the_user_names_is_the_default_and_may_be_a_jar() {
 }
 
 #[test]
-fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
-    let dir = test_directory();
+fn eddy_and_check_script_find_maelstrom_on_the_path() {
+    let dir = create_test_directory();
     let path = std::env::var("PATH").unwrap();
     let path = format!("{}:{path}", dir.path().display());
     let output = Command::new(env!("CARGO_BIN_EXE_eddy"))
@@ -180,28 +180,31 @@ fn maelstrom_on_the_path_is_found_before_anything_is_compiled() {
     assert_eq!(output.status.code(), Some(0), "{text}");
 
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/check-bench");
-    let check = |path: &str, maelstrom_variable: &str| {
-        let mut check = Command::new(&script);
-        check.arg("maelstrom").env("PATH", path);
-        check.env("MAELSTROM_SKIP_CHECKS", "1");
-        check.env("MAELSTROM", maelstrom_variable).output().unwrap()
+    let run_check_script = |path: &str, maelstrom_variable: &str| {
+        let mut command = Command::new(&script);
+        command.arg("maelstrom").env("PATH", path);
+        command.env("MAELSTROM_SKIP_CHECKS", "1");
+        command
+            .env("MAELSTROM", maelstrom_variable)
+            .output()
+            .unwrap()
     };
-    assert!(check(&path, "").status.success());
-    let missing = check(&path, "/nowhere/maelstrom");
-    let text = String::from_utf8_lossy(&missing.stderr);
-    assert!(!missing.status.success());
+    assert!(run_check_script(&path, "").status.success());
+    let missing_output = run_check_script(&path, "/nowhere/maelstrom");
+    let text = String::from_utf8_lossy(&missing_output.stderr);
+    assert!(!missing_output.status.success());
     assert!(text.contains("no Maelstrom at /nowhere/maelstrom") && text.contains("make maelstrom"));
 }
 
 #[test]
 fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
-    let dir = test_directory();
-    script(
+    let dir = create_test_directory();
+    write_script(
         dir.path(),
         "maelstrom",
         &FAKE_MAELSTROM.replace(":ok-fraction 1.0", ":ok-fraction 0.5"),
     );
-    let (code, text) = eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
+    let (code, text) = run_eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(0), "{text}");
     assert!(
         text.contains("ok-fraction is 0.5 (1)") && text.contains("counts only in simulation"),
@@ -209,19 +212,19 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
     );
     let suites = "[[suite]]\nname = 'mine'\nbin = 'echo'\noptions = '-w echo'\nours = { ok = 1.0 }";
     fs::write(dir.path().join("mine.toml"), suites).unwrap();
-    let (code, text) = eddy(dir.path(), "suite --file mine.toml --bench maelstrom");
+    let (code, text) = run_eddy(dir.path(), "suite --file mine.toml --bench maelstrom");
     assert_eq!(code, Some(1), "{text}");
     assert!(
         text.contains("0.5, below our goal of 1") && text.contains("NOT MET"),
         "{text}"
     );
     // Challenge 1 has no limit, and our goal does not apply to other programs.
-    let (code, text) = eddy(dir.path(), "suite 1 --bench maelstrom --bin ./echo");
+    let (code, text) = run_eddy(dir.path(), "suite 1 --bench maelstrom --bin ./echo");
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("goals do not apply"), "{text}");
 
-    script(dir.path(), "maelstrom", "#!/bin/sh\necho no JVM; exit 3\n");
-    let (code, text) = eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
+    write_script(dir.path(), "maelstrom", "#!/bin/sh\necho no JVM; exit 3\n");
+    let (code, text) = run_eddy(dir.path(), "suite echo --bench maelstrom --bin-dir .");
     assert_eq!(code, Some(255), "{text}");
     assert!(
         text.contains("no JVM") && text.contains("ABORTED"),
@@ -229,7 +232,7 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
     );
 
     fs::remove_file(dir.path().join("maelstrom")).expect("the stand-in exists");
-    let (code, text) = eddy(dir.path(), "suite echo --bench both --bin-dir .");
+    let (code, text) = run_eddy(dir.path(), "suite echo --bench both --bin-dir .");
     assert_eq!(code, Some(254), "{text}");
     for hint in ["make maelstrom", "MAELSTROM=", "BENCH=eddy"] {
         assert!(text.contains(hint), "{hint} is missing in {text}");
@@ -237,17 +240,17 @@ fn missed_target_or_missing_maelstrom_is_reported_with_an_exit_code() {
 }
 
 #[test]
-fn unknown_suite_is_refused_with_the_existing_ones() {
-    let dir = test_directory();
-    let (code, text) = eddy(dir.path(), "suite gossip");
+fn unknown_suite_error_lists_the_available_suites() {
+    let dir = create_test_directory();
+    let (code, text) = run_eddy(dir.path(), "suite gossip");
     assert_eq!(code, Some(254), "{text}");
     assert!(text.contains("broadcast-3d"), "{text}");
 }
 
 #[test]
-fn missing_node_is_named_with_the_option_that_finds_it() {
-    let dir = test_directory();
-    let (code, text) = eddy(dir.path(), "suite broadcast-3a --bin-dir .");
+fn missing_node_error_suggests_the_bin_dir_option() {
+    let dir = create_test_directory();
+    let (code, text) = run_eddy(dir.path(), "suite broadcast-3a --bin-dir .");
     assert_eq!(code, Some(254), "{text}");
     assert!(
         text.contains("no node at ./broadcast") && text.contains("--bin-dir"),
@@ -256,8 +259,8 @@ fn missing_node_is_named_with_the_option_that_finds_it() {
 }
 
 #[test]
-fn nodes_are_found_next_to_the_target_of_a_symlink() {
-    let dir = test_directory();
+fn node_lookup_follows_a_symlink_to_eddy() {
+    let dir = create_test_directory();
     let archive = dir.path().join("archive");
     fs::create_dir(&archive).unwrap();
     fs::copy(env!("CARGO_BIN_EXE_eddy"), archive.join("eddy")).unwrap();
@@ -272,8 +275,8 @@ fn nodes_are_found_next_to_the_target_of_a_symlink() {
 }
 
 #[test]
-fn installation_refuses_an_archive_that_is_not_the_release() {
-    let dir = test_directory();
+fn installer_rejects_an_archive_with_the_wrong_checksum() {
+    let dir = create_test_directory();
     let archive = dir.path().join("maelstrom.tar.bz2");
     fs::write(&archive, "something else").expect("a file can be written");
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("install-upstream");
@@ -285,8 +288,8 @@ fn installation_refuses_an_archive_that_is_not_the_release() {
         .expect("the script can be run");
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success());
-    let curl = Command::new("curl").arg("--version").output().is_ok();
-    let expected = if curl {
+    let has_curl = Command::new("curl").arg("--version").output().is_ok();
+    let expected = if has_curl {
         "301ec71d6b12af0d"
     } else {
         "curl is missing"

@@ -1,14 +1,14 @@
-//! `eddy test NAME --swarm`, and the adversary on real programs.
+//! Tests `eddy test NAME --swarm` and the adversary nemesis on real node programs.
 
 use std::fs;
 
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use crate::comparing::{can_simulate, eddy, test_directory};
+use crate::comparing::{can_simulate, create_test_directory, run_eddy};
 
 /// A node that answers only `init`.
-const MUTE: &str = r#"
+const UNRESPONSIVE_NODE: &str = r#"
 import json, sys
 for line in sys.stdin:
     message = json.loads(line)
@@ -17,8 +17,9 @@ for line in sys.stdin:
         print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// A node whose echo is wrong. With the argument `stalls`, it first stops the Eddy that started it for half a second.
-const WRONG_ECHO: &str = r#"
+/// A node that sends wrong echo replies. With the argument `stalls`, the node first suspends its parent process, Eddy,
+/// for half a second.
+const WRONG_ECHO_NODE: &str = r#"
 import json, os, signal, sys, time
 for line in sys.stdin:
     message = json.loads(line)
@@ -32,9 +33,9 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// Returns a directory with `raft.py`, whose argument selects a flaw.
-fn with_raft() -> TempDir {
-    let dir = test_directory();
+/// Returns a test directory that contains `raft.py`. That script's argument selects a flaw.
+fn directory_with_raft_node() -> TempDir {
+    let dir = create_test_directory();
     let raft = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../benchmarks/nodes/flawed/raft.py"
@@ -44,21 +45,26 @@ fn with_raft() -> TempDir {
 }
 
 #[test]
-fn failure_ends_the_search_and_its_replay_shows_the_moves() {
+fn swarm_stops_at_a_failure_and_replay_shows_the_adversary_moves() {
     if !can_simulate() {
         return;
     }
-    let dir = with_raft();
-    let search = "test lin-kv --bin /usr/bin/env --swarm --seeds 30 --time-limit 6";
-    let screen = eddy(&dir, &format!("{search} -- python3 raft.py local-read"), 1);
-    assert!(
-        screen.starts_with("lin-kv under the swarm: NOT SOLVED") && screen.lines().count() <= 24,
-        "{screen}"
+    let dir = directory_with_raft_node();
+    let arguments = "test lin-kv --bin /usr/bin/env --swarm --seeds 30 --time-limit 6";
+    let console_output = run_eddy(
+        &dir,
+        &format!("{arguments} -- python3 raft.py local-read"),
+        1,
     );
-    let replay = screen
+    assert!(
+        console_output.starts_with("lin-kv under the swarm: NOT SOLVED")
+            && console_output.lines().count() <= 24,
+        "{console_output}"
+    );
+    let replay = console_output
         .lines()
         .find_map(|line| line.strip_prefix("replay:  eddy "));
-    let summary = eddy(&dir, replay.unwrap(), 1);
+    let summary = run_eddy(&dir, replay.unwrap(), 1);
     let page = fs::read_to_string(dir.path().join("store/latest/index.html")).unwrap();
     for text in [summary, page] {
         assert!(text.contains("which was in charge"), "{text}");
@@ -66,62 +72,62 @@ fn failure_ends_the_search_and_its_replay_shows_the_moves() {
 }
 
 #[test]
-fn solved_challenge_suggests_a_swarm_that_injects_only_required_faults() {
+fn suggested_swarm_injects_only_the_required_faults() {
     if !can_simulate() {
         return;
     }
-    let dir = test_directory();
-    let solved = eddy(&dir, "test 1 --bin maelstrom-echo --seeds 1", 0);
-    assert!(solved.contains("eddy test 1 --swarm --bin"), "{solved}");
+    let dir = create_test_directory();
+    let output = run_eddy(&dir, "test 1 --bin maelstrom-echo --seeds 1", 0);
+    assert!(output.contains("eddy test 1 --swarm --bin"), "{output}");
 
-    // This node never retries, which 3b allows and 3c does not.
-    let search = |challenge: &str, code| -> Json {
+    // This node never retries, which is enough for challenge 3b but not for 3c.
+    let run_swarm = |challenge: &str, code| -> Json {
         let options = "--swarm --seeds 6 --node-count 3 --rate 20 --time-limit 4 --json";
         let command = format!("test {challenge} --bin maelstrom-broadcast {options}");
-        serde_json::from_str(&eddy(&dir, &command, code)).unwrap()
+        serde_json::from_str(&run_eddy(&dir, &command, code)).unwrap()
     };
-    let survived = search("3b", 0);
-    assert_eq!(survived["runs"], 6);
-    assert_eq!(survived["strategies"][0]["faults"][0], "delay");
-    assert_eq!(survived["strategies"][1]["preempted"], 2);
-    assert_eq!(search("3c", 1)["failure"]["anomalies"][0], "lost");
+    let passing_result = run_swarm("3b", 0);
+    assert_eq!(passing_result["runs"], 6);
+    assert_eq!(passing_result["strategies"][0]["faults"][0], "delay");
+    assert_eq!(passing_result["strategies"][1]["preempted"], 2);
+    assert_eq!(run_swarm("3c", 1)["failure"]["anomalies"][0], "lost");
 }
 
 #[test]
-fn program_that_serves_no_request_fails_the_swarm() {
+fn unresponsive_program_fails_the_swarm() {
     if !can_simulate() {
         return;
     }
-    let dir = test_directory();
-    fs::write(dir.path().join("mute.py"), MUTE).unwrap();
+    let dir = create_test_directory();
+    fs::write(dir.path().join("mute.py"), UNRESPONSIVE_NODE).unwrap();
     let command = "test 5a --bin /usr/bin/env --swarm --seeds 2 --rate 20 -- python3 mute.py";
-    let screen = eddy(&dir, command, 1);
+    let console_output = run_eddy(&dir, command, 1);
     assert!(
-        screen.contains("NOT SOLVED")
-            && screen.contains("Stuck: n0 ignored")
-            && !screen.contains("--shrink"),
-        "{screen}"
+        console_output.contains("NOT SOLVED")
+            && console_output.contains("Stuck: n0 ignored")
+            && !console_output.contains("--shrink"),
+        "{console_output}"
     );
 }
 
-/// Returns the result of a real-time swarm on [`WRONG_ECHO`].
-fn wrong_echo_in_real_time(dir: &TempDir, argument: &str) -> Json {
-    fs::write(dir.path().join("echo.py"), WRONG_ECHO).unwrap();
+/// Returns the result of a real-time swarm on [`WRONG_ECHO_NODE`].
+fn run_real_time_swarm(dir: &TempDir, argument: &str) -> Json {
+    fs::write(dir.path().join("echo.py"), WRONG_ECHO_NODE).unwrap();
     let options = "--swarm --bench eddy --seeds 2 --rate 20 --json";
     let command = format!("test 1 --bin /usr/bin/env {options} -- python3 echo.py {argument}");
-    serde_json::from_str(&eddy(dir, &command, 1)).unwrap()
+    serde_json::from_str(&run_eddy(dir, &command, 1)).unwrap()
 }
 
 #[test]
-fn failure_in_real_time_keeps_its_report() {
-    let dir = test_directory();
-    let search = wrong_echo_in_real_time(&dir, "");
-    assert_eq!(search["bench"], "eddy");
+fn report_is_kept_for_a_real_time_failure() {
+    let dir = create_test_directory();
+    let result = run_real_time_swarm(&dir, "");
+    assert_eq!(result["bench"], "eddy");
     // Skip the checks if both runs were discarded, which happens if the test machine itself stalls.
-    if search["discarded"] != 2 {
-        let failure = &search["failure"];
+    if result["discarded"] != 2 {
+        let failure = &result["failure"];
         let directory = dir.path().join(failure["directory"].as_str().unwrap());
-        assert!(directory.join("index.html").is_file(), "{search}");
+        assert!(directory.join("index.html").is_file(), "{result}");
         let replay = failure["replay"].as_str().unwrap();
         assert!(
             replay.contains("--bench eddy") && !replay.contains("--preempt"),
@@ -132,16 +138,16 @@ fn failure_in_real_time_keeps_its_report() {
 
 #[test]
 fn failure_during_a_stall_is_discarded() {
-    let dir = test_directory();
-    let search = wrong_echo_in_real_time(&dir, "stalls");
-    assert_eq!(search["assessment"], "inconclusive", "{search}");
-    assert_eq!(search["discarded"], 2);
+    let dir = create_test_directory();
+    let result = run_real_time_swarm(&dir, "stalls");
+    assert_eq!(result["assessment"], "inconclusive", "{result}");
+    assert_eq!(result["discarded"], 2);
     assert!(!dir.path().join("store").exists());
 }
 
 #[test]
-fn options_that_cannot_be_honored_are_refused() {
-    let dir = test_directory();
+fn unsupported_option_combinations_are_rejected() {
+    let dir = create_test_directory();
     for (options, expected) in [
         ("3c --swarm --test-count 2", "--seeds sets the number"),
         ("3c --swarm --nemesis-interval 2", "each seed chooses"),
@@ -159,7 +165,7 @@ fn options_that_cannot_be_honored_are_refused() {
             "no effect on the adversary",
         ),
     ] {
-        let error = eddy(&dir, &format!("test {options} --bin maelstrom-echo"), 254);
+        let error = run_eddy(&dir, &format!("test {options} --bin maelstrom-echo"), 254);
         assert!(error.contains(expected), "{options}: {error}");
     }
 }

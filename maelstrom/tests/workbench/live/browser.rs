@@ -10,10 +10,10 @@ use std::thread;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
-use super::cluster::{LIMIT, repeat};
-use crate::reports::browser::browser;
+use super::cluster::{TIMEOUT, retry_until_ok};
+use crate::reports::browser::find_browser;
 
-const SIZE: &str = "--window-size=1400,1000";
+const WINDOW_SIZE_FLAG: &str = "--window-size=1400,1000";
 
 /// A browser with one page.
 pub struct Browser {
@@ -29,18 +29,18 @@ pub struct Browser {
 impl Browser {
     /// Starts a browser. If none is installed, reports the test as skipped and returns `None`.
     pub fn open() -> Option<Browser> {
-        let program = browser()?;
+        let program = find_browser()?;
         let profile = tempfile::tempdir().expect("a temporary directory can be made");
         let [to_browser, from_browser] = ["to", "from"].map(|name| {
             let path = profile.path().join(name);
-            let made = Command::new("mkfifo").arg(&path).status();
+            let mkfifo_status = Command::new("mkfifo").arg(&path).status();
             assert!(
-                made.is_ok_and(|status| status.success()),
+                mkfifo_status.is_ok_and(|status| status.success()),
                 "a named pipe can be made"
             );
             path
         });
-        let child = start(&program, &profile, &to_browser, &from_browser);
+        let child = spawn_browser(&program, &profile, &to_browser, &from_browser);
         let open = |path: &PathBuf| OpenOptions::new().read(true).write(true).open(path);
         let (to_browser, from_browser) = (open(&to_browser), open(&from_browser));
         let (to_browser, from_browser) = (
@@ -67,14 +67,14 @@ impl Browser {
             _profile: profile,
         };
         let target = browser.call("Target.createTarget", json!({ "url": "about:blank" }));
-        let attach = json!({ "targetId": target["targetId"], "flatten": true });
-        let session = browser.call("Target.attachToTarget", attach);
+        let attach_params = json!({ "targetId": target["targetId"], "flatten": true });
+        let session = browser.call("Target.attachToTarget", attach_params);
         browser.session = session["sessionId"].as_str().expect("a session").to_owned();
         browser.call("Runtime.enable", json!({}));
         Some(browser)
     }
 
-    /// Calls a method, and waits for its result.
+    /// Calls a DevTools method, and waits for its result.
     fn call(&mut self, method: &str, params: Json) -> Json {
         let id = self.next_id;
         self.next_id += 1;
@@ -84,7 +84,7 @@ impl Browser {
         }
         write!(self.to_browser, "{message}\0").expect("the browser listens");
         loop {
-            let response = self.responses.recv_timeout(LIMIT);
+            let response = self.responses.recv_timeout(TIMEOUT);
             let response = response.unwrap_or_else(|_| panic!("no answer to {method}"));
             if response["method"] == "Runtime.exceptionThrown" {
                 self.errors.push(response["params"].to_string());
@@ -96,9 +96,9 @@ impl Browser {
         }
     }
 
-    pub fn go(&mut self, address: &str) {
+    pub fn navigate(&mut self, address: &str) {
         self.call("Page.navigate", json!({ "url": address }));
-        self.until(
+        self.wait_until(
             "the page has loaded",
             "document.readyState === 'complete' && location.href !== 'about:blank'",
         );
@@ -111,43 +111,43 @@ impl Browser {
         self.session = session;
     }
 
-    /// Runs a script, and returns its value.
-    pub fn run(&mut self, script: &str) -> Json {
+    /// Evaluates JavaScript in the page, and returns the result.
+    pub fn evaluate(&mut self, script: &str) -> Json {
         let params = json!({ "expression": script, "returnByValue": true, "awaitPromise": true });
         let result = self.call("Runtime.evaluate", params);
         assert!(result["exceptionDetails"].is_null(), "{script}: {result}");
         result["result"]["value"].clone()
     }
 
-    /// Runs a script repeatedly until it returns true.
-    pub fn until(&mut self, description: &str, script: &str) {
-        repeat(description, || match self.run(script) {
+    /// Evaluates a script repeatedly until it returns true.
+    pub fn wait_until(&mut self, description: &str, script: &str) {
+        retry_until_ok(description, || match self.evaluate(script) {
             Json::Bool(true) => Ok(()),
             other => Err(format!(
                 "{other}: {}",
-                self.run("document.querySelector('aside')?.innerText")
+                self.evaluate("document.querySelector('aside')?.innerText")
             )),
         });
     }
 
     /// Waits for an element with the given selector and text, and clicks it.
     pub fn click(&mut self, selector: &str, text: &str) {
-        let found = format!(
+        let element = format!(
             "[...document.querySelectorAll({selector:?})].find((found) => found.textContent === {text:?})"
         );
-        self.until(&format!("there is {text:?}"), &format!("!!{found}"));
-        self.run(&format!("{found}.click()"));
+        self.wait_until(&format!("there is {text:?}"), &format!("!!{element}"));
+        self.evaluate(&format!("{element}.click()"));
     }
 
-    /// Returns the JavaScript errors since the last call.
-    pub fn errors(&mut self) -> Vec<String> {
-        self.run("0");
+    /// Returns the JavaScript errors that were thrown since the previous call of this method.
+    pub fn take_errors(&mut self) -> Vec<String> {
+        self.evaluate("0");
         std::mem::take(&mut self.errors)
     }
 }
 
 /// Starts the browser with the two pipes as file descriptors 3 and 4.
-fn start(
+fn spawn_browser(
     program: &PathBuf,
     profile: &TempDir,
     to_browser: &PathBuf,
@@ -168,7 +168,7 @@ fn start(
             "--disable-background-networking",
             "--disable-component-update",
         ])
-        .args(["--disable-sync", SIZE])
+        .args(["--disable-sync", WINDOW_SIZE_FLAG])
         .args(
             rustix::process::geteuid()
                 .is_root()

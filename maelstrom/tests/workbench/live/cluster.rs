@@ -13,13 +13,13 @@ use serde_json::Value as Json;
 use super::super::processes::Eddy;
 
 /// The timeout for every wait. It is generous because a busy machine is slow.
-pub const LIMIT: Duration = Duration::from_secs(90);
+pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A running cluster. Dropping it kills the `eddy live` process.
 pub struct Cluster {
     child: Child,
     /// The URL that Eddy printed, without the trailing slash.
-    pub base: String,
+    pub base_url: String,
     lines: Receiver<String>,
 }
 
@@ -28,62 +28,64 @@ impl Cluster {
         let mut command = eddy.command(&format!("live {options}"));
         command.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("eddy can be run");
-        let (line, lines) = channel();
+        let (line_sender, lines) = channel();
         let outputs: [Box<dyn Read + Send>; 2] = [
             Box::new(child.stdout.take().expect("a pipe")),
             Box::new(child.stderr.take().expect("a pipe")),
         ];
         for output in outputs {
-            let line = line.clone();
+            let line_sender = line_sender.clone();
             thread::spawn(move || {
                 let output_lines = BufReader::new(output).lines().map_while(Result::ok);
-                output_lines.for_each(|text| drop(line.send(text)));
+                output_lines.for_each(|text| drop(line_sender.send(text)));
             });
         }
         let mut cluster = Cluster {
             child,
-            base: String::new(),
+            base_url: String::new(),
             lines,
         };
-        while cluster.base.is_empty() {
-            let line = cluster.lines.recv_timeout(LIMIT);
+        while cluster.base_url.is_empty() {
+            let line = cluster.lines.recv_timeout(TIMEOUT);
             let line = line.expect("eddy prints the address");
             let address = line.trim().strip_suffix('/');
             let address = address.filter(|address| address.starts_with("http://"));
-            cluster.base = address.unwrap_or_default().to_owned();
+            cluster.base_url = address.unwrap_or_default().to_owned();
         }
         cluster
     }
 
     /// Posts JSON to a path, and returns the status code and the response body.
     pub fn post(&self, path: &str, body: &Json) -> (u16, Json) {
-        let (status, text) = http_request(&self.base, "POST", path, &body.to_string(), "");
-        let answer = serde_json::from_str(&text);
+        let (status, text) = http_request(&self.base_url, "POST", path, &body.to_string(), "");
+        let response = serde_json::from_str(&text);
         (
             status,
-            answer.unwrap_or_else(|error| panic!("{text}: {error}")),
+            response.unwrap_or_else(|error| panic!("{text}: {error}")),
         )
     }
 
-    /// Polls the cluster's state until it satisfies the predicate, and returns that state.
-    pub fn until(&self, description: &str, condition: impl Fn(&Json) -> bool) -> Json {
-        repeat(description, || {
-            let (_, text) = http_request(&self.base, "GET", "state", "", "");
+    /// Polls the cluster's state until `condition` is true, and returns the final state.
+    pub fn wait_until(&self, description: &str, condition: impl Fn(&Json) -> bool) -> Json {
+        retry_until_ok(description, || {
+            let (_, text) = http_request(&self.base_url, "GET", "state", "", "");
             let state: Json = serde_json::from_str(&text).map_err(|_| text)?;
-            match condition(&state) {
-                true => Ok(state),
-                false => Err(state.to_string()),
+            if condition(&state) {
+                Ok(state)
+            } else {
+                Err(state.to_string())
             }
         })
     }
 
     /// Retries a request to a node until the reply has the given type.
-    pub fn until_answered(&self, node: &str, request: &Json, reply_type: &str) {
-        repeat(&format!("{node} answers {request}"), || {
+    pub fn retry_until_reply(&self, node: &str, request: &Json, reply_type: &str) {
+        retry_until_ok(&format!("{node} answers {request}"), || {
             let (_, reply) = self.post(&format!("nodes/{node}"), request);
-            match reply["type"] == *reply_type {
-                true => Ok(()),
-                false => Err(reply.to_string()),
+            if reply["type"] == *reply_type {
+                Ok(())
+            } else {
+                Err(reply.to_string())
             }
         });
     }
@@ -93,9 +95,9 @@ impl Cluster {
         let _ = kill_process(Pid::from_child(&self.child), Signal::INT);
     }
 
-    /// Waits until the cluster has ended, and returns what it printed.
-    pub fn end(mut self) -> String {
-        repeat("eddy live ends", || match self.child.try_wait() {
+    /// Waits for `eddy live` to exit, and returns its output.
+    pub fn wait_for_exit(mut self) -> String {
+        retry_until_ok("eddy live ends", || match self.child.try_wait() {
             Ok(Some(_)) => Ok(()),
             other => Err(format!("{other:?}")),
         });
@@ -112,15 +114,15 @@ impl Drop for Cluster {
     }
 }
 
-/// Retries `attempt` until it succeeds. Panics after [`LIMIT`].
-pub fn repeat<T>(description: &str, mut attempt: impl FnMut() -> Result<T, String>) -> T {
+/// Retries `attempt` until it succeeds. Panics after [`TIMEOUT`].
+pub fn retry_until_ok<T>(description: &str, mut attempt: impl FnMut() -> Result<T, String>) -> T {
     let now = Instant::now;
-    let end = now() + LIMIT;
+    let deadline = now() + TIMEOUT;
     loop {
         match attempt() {
-            Ok(found) => return found,
-            Err(last) if now() > end => {
-                panic!("timed out waiting until {description}; last result: {last}")
+            Ok(value) => return value,
+            Err(last_error) if now() > deadline => {
+                panic!("timed out waiting until {description}; last result: {last_error}")
             }
             Err(_) => thread::sleep(Duration::from_millis(100)),
         }
@@ -129,16 +131,18 @@ pub fn repeat<T>(description: &str, mut attempt: impl FnMut() -> Result<T, Strin
 
 /// Sends an HTTP request on a new connection. Returns the status code and the body.
 pub fn http_request(
-    base: &str,
+    base_url: &str,
     method: &str,
     path: &str,
     body: &str,
     headers: &str,
 ) -> (u16, String) {
-    let (host, token) = base["http://".len()..].split_once('/').expect("a token");
+    let (host, token) = base_url["http://".len()..]
+        .split_once('/')
+        .expect("a token");
     let mut connection = TcpStream::connect(host).expect("the cluster listens");
     connection
-        .set_read_timeout(Some(LIMIT))
+        .set_read_timeout(Some(TIMEOUT))
         .expect("a limit can be set");
     let length = body.len();
     write!(
@@ -146,11 +150,11 @@ pub fn http_request(
         "{method} /{token}/{path} HTTP/1.0\r\nHost: {host}\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
     )
     .expect("the request is sent");
-    let mut answer = String::new();
+    let mut response = String::new();
     connection
-        .read_to_string(&mut answer)
-        .unwrap_or_else(|error| panic!("{method} {path}: {error} after {answer}"));
-    let (head, body) = answer.split_once("\r\n\r\n").expect("a head");
+        .read_to_string(&mut response)
+        .unwrap_or_else(|error| panic!("{method} {path}: {error} after {response}"));
+    let (head, body) = response.split_once("\r\n\r\n").expect("a head");
     let status = head
         .split(' ')
         .nth(1)

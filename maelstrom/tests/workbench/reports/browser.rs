@@ -5,29 +5,30 @@ use std::process::Command;
 use std::time::Duration;
 
 use super::links;
-use super::rig::{Reports, gossip};
-use crate::limited::{self, find, skipped};
+use super::rig::{Reports, simulate_hostile_gossip};
+use crate::limited::{self, find_program, skipped};
 
 /// The names of browsers that have a headless mode.
 const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
 
-/// The timeout for loading a page, which allows for a busy machine.
-const LIMIT: Duration = Duration::from_secs(120);
+/// The timeout for loading a page. It is generous to allow for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A run stored by commit a77f602, in which `n0`, `n1` and `n2` form a line and partitions cause lost values.
-const STORED: &str = "tests/stored/broadcast";
+/// A run that was stored by Eddy at commit a77f602. In this run, `n0`, `n1` and `n2` form a line and partitions cause
+/// lost values.
+const STORED_RUN: &str = "tests/stored/broadcast";
 
-pub(crate) fn browser() -> Option<PathBuf> {
-    let configured = std::env::var_os("EDDY_BROWSER").map(PathBuf::from);
-    let found = configured.or_else(|| find(&BROWSERS));
-    if found.is_none() {
+pub(crate) fn find_browser() -> Option<PathBuf> {
+    let configured_path = std::env::var_os("EDDY_BROWSER").map(PathBuf::from);
+    let path = configured_path.or_else(|| find_program(&BROWSERS));
+    if path.is_none() {
         skipped("pages need chromium on the path, or its path in EDDY_BROWSER");
     }
-    found
+    path
 }
 
 /// Returns the DOM of a page after its scripts have run. Panics if the page logs anything to the browser console.
-fn open(browser: &Path, address: &str) -> String {
+fn dump_dom(browser: &Path, url: &str) -> String {
     let profile = tempfile::tempdir().unwrap();
     let mut command = Command::new(browser);
     command
@@ -52,25 +53,27 @@ fn open(browser: &Path, address: &str) -> String {
         // Chromium's sandbox does not work for root.
         command.arg("--no-sandbox");
     }
-    let output = limited::run(command.arg(address), LIMIT);
+    let output = limited::run_with_timeout(command.arg(url), TIMEOUT);
     let console = output
         .stderr
         .lines()
         .filter(|line| line.contains(":CONSOLE"));
-    assert_eq!(console.collect::<Vec<_>>().join("\n"), "", "{address}");
+    assert_eq!(console.collect::<Vec<_>>().join("\n"), "", "{url}");
     output.stdout
 }
 
-fn address(directory: &Path, page: &str) -> String {
+fn file_url(directory: &Path, page: &str) -> String {
     format!("file://{}/{page}", directory.display())
 }
 
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn pages_show_the_text_of_nodes_without_errors() {
-    let Some(browser) = browser() else { return };
-    let run = gossip(20.0);
-    let reports = Reports::of(&run);
+fn pages_render_hostile_node_text_without_errors() {
+    let Some(browser) = find_browser() else {
+        return;
+    };
+    let run = simulate_hostile_gossip(20.0);
+    let reports = Reports::from_run(&run);
     let (operation, _) = run.history().pairs().nth(3).unwrap();
     let index = operation.index;
     for (page, expected_text) in [
@@ -84,7 +87,7 @@ fn pages_show_the_text_of_nodes_without_errors() {
             format!("id=\"i{index}\""),
         ),
     ] {
-        let document = open(&browser, &address(reports.directory(), &page));
+        let document = dump_dom(&browser, &file_url(reports.directory(), &page));
         assert!(
             document.contains(&expected_text),
             "{page} does not show {expected_text}"
@@ -94,21 +97,23 @@ fn pages_show_the_text_of_nodes_without_errors() {
 
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
-fn run_of_an_earlier_version_opens_at_its_anomaly() {
-    let Some(browser) = browser() else { return };
+fn player_shows_the_anomaly_in_a_run_from_an_older_version() {
+    let Some(browser) = find_browser() else {
+        return;
+    };
     let directory = tempfile::tempdir().unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_eddy"));
-    let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join(STORED);
+    let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join(STORED_RUN);
     let stored = std::fs::read_dir(stored).unwrap().next().unwrap().unwrap();
     command
         .arg("analyze")
         .arg(stored.path())
         .arg("--report")
         .arg(directory.path());
-    let output = limited::run(&mut command, LIMIT);
+    let output = limited::run_with_timeout(&mut command, TIMEOUT);
     assert_eq!(output.status.code(), Some(1), "{}", output.stderr);
 
-    let player = open(&browser, &address(directory.path(), "messages.html"));
+    let player = dump_dom(&browser, &file_url(directory.path(), "messages.html"));
     assert!(player.contains("data-ready=\"true\""), "{player}");
     for node in ["n0", "n1", "n2"] {
         assert!(
@@ -116,9 +121,9 @@ fn run_of_an_earlier_version_opens_at_its_anomaly() {
             "{node} is missing"
         );
     }
-    // The diagram shows both sides of the contradiction next to their clients.
-    for side in [": read shows ", ": read without "] {
-        assert!(player.contains(side), "{side}");
+    // The diagram labels the two conflicting reads next to the clients that performed them.
+    for label in [": read shows ", ": read without "] {
+        assert!(player.contains(label), "{label}");
     }
     for page in [
         "index.html",
@@ -126,8 +131,8 @@ fn run_of_an_earlier_version_opens_at_its_anomaly() {
         "anomalies.html",
         "messages.html",
     ] {
-        let document = open(&browser, &address(directory.path(), page));
-        for link in links::of(&document) {
+        let document = dump_dom(&browser, &file_url(directory.path(), page));
+        for link in links::extract(&document) {
             let file = link.split('#').next().unwrap_or_default();
             let target_exists =
                 matches!(file, "" | "data:," | "../../") || directory.path().join(file).exists();

@@ -1,4 +1,5 @@
-//! Test fixtures that simulate nodes that send hostile text, and write the reports of the run.
+//! Fixtures for the report tests. They simulate a run and write its reports. The nodes in the run send hostile text,
+//! which would break a page unless it is escaped.
 
 use std::cell::Cell;
 use std::fs;
@@ -14,32 +15,33 @@ use glomers::prelude::*;
 use roxmltree::Document;
 use serde_json::json;
 
-pub const HOSTILE: &str = "</text></title><script>alert(1)</script>\" ' & \u{1} \u{ffff} ]]> 🦀";
+pub const HOSTILE_TEXT: &str =
+    "</text></title><script>alert(1)</script>\" ' & \u{1} \u{ffff} ]]> 🦀";
 
-/// A node of the broadcast workload that gossips hostile values, and refuses every third read.
+/// A broadcast node that gossips hostile text and rejects every third read.
 #[derive(Default)]
-struct Gossip {
-    reads: Cell<u64>,
+struct HostileNode {
+    read_count: Cell<u64>,
 }
 
-impl Node for Gossip {
+impl Node for HostileNode {
     type Request = Value;
     type Reply = Value;
 
     async fn handle(&self, request: Value, cx: &Context) -> Result<Value> {
         match request["type"].as_str().unwrap_or_default() {
             "broadcast" => {
-                let gossip = json!({ "type": "gossip", HOSTILE: HOSTILE });
+                let gossip = json!({ "type": "gossip", HOSTILE_TEXT: HOSTILE_TEXT });
                 for peer in cx.peers() {
                     cx.send(peer, &gossip);
                 }
                 Ok(json!({ "type": "broadcast_ok" }))
             }
             "read" => {
-                self.reads.set(self.reads.get() + 1);
-                match self.reads.get() % 3 {
-                    0 => Err(Error::new(ErrorCode::TemporarilyUnavailable, HOSTILE)),
-                    _ => Ok(json!({ "type": "read_ok", "messages": [HOSTILE] })),
+                self.read_count.set(self.read_count.get() + 1);
+                match self.read_count.get() % 3 {
+                    0 => Err(Error::new(ErrorCode::TemporarilyUnavailable, HOSTILE_TEXT)),
+                    _ => Ok(json!({ "type": "read_ok", "messages": [HOSTILE_TEXT] })),
                 }
             }
             "topology" => Ok(json!({ "type": "topology_ok" })),
@@ -48,10 +50,10 @@ impl Node for Gossip {
     }
 }
 
-pub fn gossip(rate: f64) -> Run {
+pub fn simulate_hostile_gossip(rate: f64) -> Run {
     let load = Load::of(workload::Broadcast).rate(rate).time_limit(secs(5));
     Simulation::new(7)
-        .nodes(3, |_: &Context| Gossip::default())
+        .nodes(3, |_: &Context| HostileNode::default())
         .latency(Latency::constant(ms(5)))
         .nemesis(Partition::one().every(secs(1)))
         .nemesis(Kill::one().between(secs(1), secs(2)))
@@ -59,7 +61,7 @@ pub fn gossip(rate: f64) -> Run {
         .run(load)
 }
 
-/// The reports of a run, by file name.
+/// A temporary directory with the report files of a run.
 pub struct Reports {
     directory: tempfile::TempDir,
     pub results: Results,
@@ -67,7 +69,7 @@ pub struct Reports {
 }
 
 impl Reports {
-    pub fn of(run: &Run) -> Reports {
+    pub fn from_run(run: &Run) -> Reports {
         Reports::write(run.history(), Some(run), &workload::Broadcast)
     }
 
@@ -76,8 +78,8 @@ impl Reports {
         let mut results = check::check(history, workload, &Settings::of_history(workload), None);
         let summary = RunSummary {
             workload: workload.name(),
-            description: HOSTILE,
-            command: Some(HOSTILE),
+            description: HOSTILE_TEXT,
+            command: Some(HOSTILE_TEXT),
             history,
             journal: run.map(Run::journal),
             failure: None,
@@ -101,52 +103,54 @@ impl Reports {
     }
 
     /// Returns the JSON data embedded in a page.
-    pub fn data(&self, name: &str) -> serde_json::Value {
-        let text = unpack(&self.read(name), "data");
+    pub fn embedded_json(&self, name: &str) -> serde_json::Value {
+        let text = decode_embedded_data(&self.read(name), "data");
         serde_json::from_str(&text).unwrap_or_else(|error| panic!("{name}: {error}"))
     }
 
-    pub fn size(&self, name: &str) -> u64 {
+    pub fn file_size(&self, name: &str) -> u64 {
         fs::metadata(self.directory.path().join(name))
             .unwrap()
             .len()
     }
 }
 
-/// Counts the elements with this name and this class.
-pub fn count(svg: &Document<'_>, name: &str, class: &str) -> usize {
+/// Counts the elements with the given tag name and CSS class.
+pub fn count_elements(svg: &Document<'_>, name: &str, class: &str) -> usize {
     svg.descendants()
         .filter(|node| node.has_tag_name(name))
         .filter(|node| {
             let classes = node.attribute("class").unwrap_or_default();
-            classes.split(' ').any(|found| found == class)
+            classes.split(' ').any(|candidate| candidate == class)
         })
         .count()
 }
 
-pub fn parse(svg: &str) -> Document<'_> {
+pub fn parse_svg(svg: &str) -> Document<'_> {
     Document::parse(svg).unwrap_or_else(|error| panic!("{error}:\n{svg:.2000}"))
 }
 
 /// Decodes and decompresses the data in the script element with the given ID.
-pub fn unpack(page: &str, id: &str) -> String {
-    let start = format!("<script id=\"{id}\" type=\"application/octet-stream\">");
-    let (_, rest) = page.split_once(&start).expect("the page has such data");
+pub fn decode_embedded_data(page: &str, id: &str) -> String {
+    let opening_tag = format!("<script id=\"{id}\" type=\"application/octet-stream\">");
+    let (_, rest) = page
+        .split_once(&opening_tag)
+        .expect("the page has such data");
     let (encoded, _) = rest.split_once("</script>").expect("the element ends");
     let mut bytes = Vec::new();
     for digits in encoded.as_bytes().chunks(4) {
-        let value = |digit: u8| match digit {
+        let base64_value = |digit: u8| match digit {
             b'A'..=b'Z' => digit - b'A',
             b'a'..=b'z' => digit - b'a' + 26,
             b'0'..=b'9' => digit - b'0' + 52,
             b'+' => 62,
             _ => 63,
         };
-        let bits = digits
-            .iter()
-            .fold(0u32, |bits, &digit| bits << 6 | u32::from(value(digit)));
-        let kept = 3 - digits.iter().filter(|&&digit| digit == b'=').count();
-        bytes.extend_from_slice(&bits.to_be_bytes()[1..=kept]);
+        let bits = digits.iter().fold(0u32, |bits, &digit| {
+            bits << 6 | u32::from(base64_value(digit))
+        });
+        let byte_count = 3 - digits.iter().filter(|&&digit| digit == b'=').count();
+        bytes.extend_from_slice(&bits.to_be_bytes()[1..=byte_count]);
     }
     let mut text = String::new();
     let mut decoder = flate2::read::GzDecoder::new(&bytes[..]);
