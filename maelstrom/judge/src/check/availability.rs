@@ -8,7 +8,7 @@ use super::{Analysis, Verdict};
 use crate::edn::{self, Float, Value};
 use crate::history::{History, Kind};
 
-/// How available a run must be.
+/// An availability requirement.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Availability {
     /// Every operation ends `ok`.
@@ -39,7 +39,7 @@ impl FromStr for Availability {
     }
 }
 
-/// How available a run was.
+/// The measured availability of a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct AvailabilityAnalysis {
@@ -70,7 +70,7 @@ impl AvailabilityAnalysis {
     pub fn ok_fraction(&self) -> f32 {
         match self.invoke_count {
             0 => 1.0,
-            invoked => (self.ok_count as f64 / invoked as f64) as f32,
+            invoke_count => (self.ok_count as f64 / invoke_count as f64) as f32,
         }
     }
 }
@@ -84,8 +84,8 @@ impl Analysis for AvailabilityAnalysis {
         })
     }
 
-    /// Only a requirement of total availability can be refuted before the run ends. Later
-    /// operations can raise the fraction, but they cannot undo a failure.
+    /// An unfinished run can violate only a requirement of total availability. Later operations can
+    /// raise the fraction, but they cannot undo a failure.
     fn proves_anomaly(&self) -> bool {
         self.required == Some(Availability::Total) && self.failed_count > 0
     }
@@ -101,7 +101,7 @@ impl Analysis for AvailabilityAnalysis {
         if self.verdict() == Verdict::Valid {
             return None;
         }
-        let (ok, invoked) = (self.ok_count, self.invoke_count);
+        let (ok, invoke_count) = (self.ok_count, self.invoke_count);
         let required = match self.required? {
             Availability::Total => "all".to_owned(),
             Availability::Fraction(minimum) => {
@@ -109,7 +109,7 @@ impl Analysis for AvailabilityAnalysis {
             }
         };
         Some(format!(
-            "{ok} of {invoked} operations succeeded, but {required} must succeed"
+            "{ok} of {invoke_count} operations succeeded, but {required} must succeed"
         ))
     }
 }
@@ -120,7 +120,7 @@ mod tests {
     use crate::check::tests::{history, value};
 
     /// Checks a history in which three of four operations end `ok`.
-    fn three_of_four(required: Option<&str>) -> AvailabilityAnalysis {
+    fn check_three_of_four_ok(required: Option<&str>) -> AvailabilityAnalysis {
         let history = history(
             "0 invoke read nil
              0 ok read 1
@@ -135,9 +135,9 @@ mod tests {
     }
 
     #[test]
-    fn three_successes_of_four_meet_at_most_75_percent() {
+    fn ok_fraction_is_compared_with_target() {
         for met_target in [None, Some("0"), Some("3/4"), Some("0.75")] {
-            let analysis = three_of_four(met_target);
+            let analysis = check_three_of_four_ok(met_target);
             assert_eq!(analysis.verdict(), Verdict::Valid, "{met_target:?}");
             assert_eq!(
                 analysis.to_edn(),
@@ -145,7 +145,7 @@ mod tests {
             );
         }
         for missed_target in ["0.7500001", "1", "1.0", "total"] {
-            let analysis = three_of_four(Some(missed_target));
+            let analysis = check_three_of_four_ok(Some(missed_target));
             assert_eq!(analysis.verdict(), Verdict::Invalid, "{missed_target}");
             assert!(
                 analysis

@@ -1,5 +1,5 @@
-//! Structured descriptions of anomalies. Pictures, reports and root-cause explanations are built
-//! from them.
+//! Structured descriptions of anomalies. Diagrams, reports and root-cause explanations are built
+//! from these descriptions.
 
 use super::Finding;
 use crate::edn::Value;
@@ -26,12 +26,12 @@ pub enum Flaw {
     TwoLeaders,
     /// A total differs from the sum of the operations.
     Balance,
-    /// Any other category. Only the anomaly's name describes it.
+    /// The anomaly fits none of the other categories.
     #[default]
     Other,
 }
 
-/// A set of operations whose results contradict each other.
+/// A counterexample: a set of operations whose results contradict each other.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Contradiction {
@@ -77,8 +77,12 @@ impl Contradiction {
 }
 
 impl From<Contradiction> for Finding {
-    fn from(found: Contradiction) -> Finding {
-        Finding::new(found.anomaly, found.text, found.operations)
+    fn from(contradiction: Contradiction) -> Finding {
+        Finding::new(
+            contradiction.anomaly,
+            contradiction.text,
+            contradiction.operations,
+        )
     }
 }
 

@@ -1,8 +1,9 @@
 //! Checks counters: every final read must equal the sum of all adds.
 //!
-//! An add that ended `ok` counts, a failed one does not, and one with an unknown outcome may or may not
-//! count. So the acceptable values are the sum of the certain adds plus the sum of any subset of the
-//! uncertain ones. Reads before the end are not checked, because a counter may lag.
+//! An add that ended `ok` is *certain* to have taken effect, and a failed add had no effect. An add
+//! with an unknown outcome is *uncertain*. A final read must return the sum of the certain adds
+//! plus the sum of any subset of the uncertain adds. Earlier reads are not checked, because an
+//! eventually consistent counter may return stale values.
 
 use super::findings::indented;
 use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
@@ -17,7 +18,7 @@ const RANGES_MAX: usize = 1 << 18;
 /// The maximum number of wrong reads that an explanation lists.
 const MAX_EXPLAINED: usize = 8;
 
-/// The final reads of a run and the values that they may return.
+/// The final reads of a run and their acceptable values.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CounterAnalysis {
@@ -37,16 +38,16 @@ pub struct CounterAnalysis {
 /// Compares the final reads with the sum of the adds.
 pub fn check(history: &History) -> CounterAnalysis {
     let mut certain = 0;
-    let mut uncertain = Vec::new();
+    let mut uncertain_deltas = Vec::new();
     for (add, completion) in history.pairs().filter(|(op, _)| op.f == "add") {
         let delta = i128::from(add.value.as_int().unwrap_or(0));
         match completion.map(|op| op.kind) {
             Some(Kind::Ok) => certain += delta,
             Some(Kind::Fail) => {}
-            _ => uncertain.push(delta),
+            _ => uncertain_deltas.push(delta),
         }
     }
-    let acceptable = subset_sums(certain, &uncertain);
+    let acceptable = subset_sums(certain, &uncertain_deltas);
     let final_reads: Vec<_> = history
         .clients()
         .filter(|op| op.kind == Kind::Ok && op.is_final())
@@ -59,7 +60,7 @@ pub fn check(history: &History) -> CounterAnalysis {
     };
     CounterAnalysis {
         certain,
-        uncertain_count: uncertain.len(),
+        uncertain_count: uncertain_deltas.len(),
         errors: final_reads
             .iter()
             .filter(|op| !is_acceptable(op))
@@ -70,8 +71,8 @@ pub fn check(history: &History) -> CounterAnalysis {
     }
 }
 
-/// Returns every value of `base` plus the sum of a subset of `deltas`, as maximal closed ranges in
-/// ascending order. Returns `None` if there are more than [`RANGES_MAX`] ranges.
+/// Returns all sums of `base` and a subset of `deltas`, as maximal closed ranges in ascending
+/// order. Returns `None` if there are more than [`RANGES_MAX`] ranges.
 ///
 /// Equal deltas are added in groups of 1, 2, 4, … plus a remainder. Subsets of these groups yield
 /// the same sums as subsets of the deltas, so *k* equal deltas take only log *k* steps.
@@ -81,10 +82,10 @@ fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
     deltas.sort_by_key(|delta| (delta.unsigned_abs(), *delta));
     let mut ranges = vec![(base, base)];
     for equal_deltas in deltas.chunk_by(|a, b| a == b) {
-        let (mut remaining, mut group) = (equal_deltas.len(), 1);
+        let (mut remaining, mut group_size) = (equal_deltas.len(), 1);
         while remaining > 0 {
-            group = remaining.min(group);
-            let delta = equal_deltas[0] * group as i128;
+            group_size = remaining.min(group_size);
+            let delta = equal_deltas[0] * group_size as i128;
             let shifted = ranges
                 .iter()
                 .map(|(lo, hi)| (lo + delta, hi + delta))
@@ -93,8 +94,8 @@ fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<(i128, i128)>> {
             if ranges.len() > RANGES_MAX {
                 return None;
             }
-            remaining -= group;
-            group *= 2;
+            remaining -= group_size;
+            group_size *= 2;
         }
     }
     Some(ranges)
@@ -105,13 +106,13 @@ fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
     let mut merged: Vec<(i128, i128)> = Vec::with_capacity(a.len() + b.len());
     let (mut a, mut b) = (a.iter().copied().peekable(), b.into_iter().peekable());
     loop {
-        let from_a = match (a.peek(), b.peek()) {
+        let next_is_from_a = match (a.peek(), b.peek()) {
             (Some(a), Some(b)) => a <= b,
             (Some(_), None) => true,
             (None, Some(_)) => false,
             (None, None) => return merged,
         };
-        let next = if from_a { a.next() } else { b.next() };
+        let next = if next_is_from_a { a.next() } else { b.next() };
         let (lo, hi) = next.expect("peek returned a range");
         match merged.last_mut() {
             Some(last) if lo <= last.1 + 1 => last.1 = last.1.max(hi),
@@ -121,11 +122,11 @@ fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
 }
 
 fn contains(ranges: &[(i128, i128)], n: i128) -> bool {
-    let after = ranges.partition_point(|(lo, _)| *lo <= n);
-    after > 0 && n <= ranges[after - 1].1
+    let end = ranges.partition_point(|(lo, _)| *lo <= n);
+    end > 0 && n <= ranges[end - 1].1
 }
 
-fn describe(wrong_read: &Operation) -> String {
+fn describe_wrong_read(wrong_read: &Operation) -> String {
     format!("{} read {}", cite(wrong_read), wrong_read.value)
 }
 
@@ -163,16 +164,16 @@ impl Analysis for CounterAnalysis {
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let wrong = self.errors.iter().take(MAX_EXPLAINED).map(|op| {
-            let read = Contradiction::new("wrong-sum", describe(op), [op.index]);
+        let contradictions = self.errors.iter().take(MAX_EXPLAINED).map(|op| {
+            let read = Contradiction::new("wrong-sum", describe_wrong_read(op), [op.index]);
             read.about(Flaw::Balance, None, vec![op.value.clone()])
         });
-        wrong.collect()
+        contradictions.collect()
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let is_wrong = self.verdict() == Verdict::Invalid;
-        let text = self.explanation().filter(|_| is_wrong).into_iter();
+        let is_invalid = self.verdict() == Verdict::Invalid;
+        let text = self.explanation().filter(|_| is_invalid).into_iter();
         let operations: Vec<usize> = self.errors.iter().map(|op| op.index).collect();
         text.map(|text| Finding::new("wrong-sum", text, &*operations))
             .collect()
@@ -195,20 +196,20 @@ impl Analysis for CounterAnalysis {
         if self.errors.is_empty() {
             return None;
         }
-        let ranges_text = acceptable
-            .iter()
-            .take(MAX_EXPLAINED)
-            .map(|(lo, hi)| match lo == hi {
-                true => lo.to_string(),
-                false => format!("{lo} to {hi}"),
-            });
+        let ranges_text = acceptable.iter().take(MAX_EXPLAINED).map(|(lo, hi)| {
+            if lo == hi {
+                lo.to_string()
+            } else {
+                format!("{lo} to {hi}")
+            }
+        });
         let ellipsis = if acceptable.len() > MAX_EXPLAINED {
             " or …"
         } else {
             ""
         };
         let ranges_text = ranges_text.collect::<Vec<_>>().join(" or ");
-        let wrong_reads = indented(self.errors.iter().map(describe), MAX_EXPLAINED);
+        let wrong_reads = indented(self.errors.iter().map(describe_wrong_read), MAX_EXPLAINED);
         Some(format!(
             "a final read must return {ranges_text}{ellipsis}, because {adds}. These did not:{wrong_reads}"
         ))
@@ -222,7 +223,7 @@ mod tests {
 
     /// Checks a history with a certain add of 5, an uncertain add of 3, a failed add, and a final
     /// read that returns `read`.
-    fn final_read(read: &str) -> CounterAnalysis {
+    fn check_final_read(read: &str) -> CounterAnalysis {
         check(&history(&format!(
             "0 invoke add 5
              0 ok add 5
@@ -238,20 +239,20 @@ mod tests {
     }
 
     #[test]
-    fn uncertain_add_may_count_but_failed_add_may_not() {
+    fn final_read_may_include_uncertain_but_not_failed_add() {
         for read in ["5", "8"] {
-            let analysis = final_read(read);
+            let analysis = check_final_read(read);
             assert_eq!(analysis.verdict(), Verdict::Valid, "{read}");
             assert_eq!(analysis.explanation(), None);
         }
         for read in ["4", "6", "7", "9", "108", "5.0", "nil", "\"5\""] {
-            assert_eq!(final_read(read).verdict(), Verdict::Invalid, "{read}");
+            assert_eq!(check_final_read(read).verdict(), Verdict::Invalid, "{read}");
         }
     }
 
     #[test]
-    fn results_show_the_wrong_reads_and_what_was_acceptable() {
-        let analysis = final_read("6");
+    fn results_list_wrong_reads_and_acceptable_values() {
+        let analysis = check_final_read("6");
         assert_eq!(
             analysis.to_edn(),
             value(
@@ -265,12 +266,12 @@ mod tests {
             "a final read must return 5 or 8, because the acknowledged adds sum to 5, and 1 add has an unknown \
              outcome. These did not:\n  process 0 at 0.090 s (operation 9) read 6"
         );
-        let valid = final_read("5").to_edn();
+        let valid = check_final_read("5").to_edn();
         assert_eq!(valid.get("errors"), Some(&Value::Nil));
     }
 
     #[test]
-    fn an_add_without_a_completion_is_uncertain() {
+    fn incomplete_add_is_uncertain() {
         let analysis = check(&history("0 invoke add 2\n1 invoke read nil\n1 ok read 2"));
         assert_eq!(analysis.acceptable, Some(vec![(0, 0), (2, 2)]));
     }
@@ -301,28 +302,28 @@ mod tests {
     }
 
     #[test]
-    fn subset_sums_agree_with_trying_every_subset() {
+    fn subset_sums_match_brute_force() {
         let deltas = [-5, 4, 4, -1, 9, -3, 30];
-        let mut all: Vec<i128> = (0..1u32 << deltas.len())
+        let mut expected: Vec<i128> = (0..1u32 << deltas.len())
             .map(|subset| {
                 let chosen = (0..deltas.len()).filter(|i| subset >> i & 1 == 1);
                 chosen.map(|i| deltas[i]).sum()
             })
             .collect();
-        all.sort();
-        all.dedup();
+        expected.sort();
+        expected.dedup();
         let ranges = subset_sums(0, &deltas).unwrap();
-        let listed: Vec<i128> = ranges.iter().flat_map(|(lo, hi)| *lo..=*hi).collect();
-        assert_eq!(listed, all);
+        let actual: Vec<i128> = ranges.iter().flat_map(|(lo, hi)| *lo..=*hi).collect();
+        assert_eq!(actual, expected);
     }
 
     #[test]
-    fn subset_sums_handle_many_deltas_and_give_up_on_too_many_ranges() {
+    fn subset_sums_limit_ranges_but_not_deltas() {
         let deltas: Vec<i128> = (0..5000).map(|i| i % 10 - 5).collect();
         assert_eq!(subset_sums(0, &deltas).unwrap().len(), 1);
-        let even = subset_sums(0, &vec![2; 200_000]).unwrap();
+        let even_sums = subset_sums(0, &vec![2; 200_000]).unwrap();
         assert_eq!(
-            (even.len(), even.last()),
+            (even_sums.len(), even_sums.last()),
             (200_001, Some(&(400_000, 400_000)))
         );
         let powers: Vec<i128> = (1..60).map(|i| 1 << i).collect();

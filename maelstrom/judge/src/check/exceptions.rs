@@ -1,5 +1,5 @@
-//! Groups the operations that ended in an unexpected exception, such as a malformed reply, by
-//! exception class.
+//! Groups operations by the class of their exception. An operation has an exception if it ended
+//! unexpectedly, for example with a malformed reply.
 //!
 //! Exceptions are informational and never make a run invalid.
 
@@ -78,7 +78,7 @@ mod tests {
     use crate::check::tests::{history, value};
 
     #[test]
-    fn exceptions_are_grouped_with_the_most_frequent_first() {
+    fn groups_are_sorted_by_frequency() {
         let analysis = check(&history(
             "0 invoke add 1
              0 info add 1 :exception {:via [{:type a.Rare}]}
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn results_omit_the_list_if_there_are_no_exceptions() {
+    fn empty_exception_list_is_omitted() {
         let analysis = check(&history("0 invoke add 1\n0 info add 1 :error :net-timeout"));
         assert_eq!(analysis.to_edn(), value("{:valid? true}"));
     }

@@ -56,18 +56,18 @@ impl Findings {
         self.findings.push(Finding::new(anomaly, text, operations));
     }
 
-    /// Adds a finding for the replies that do not conform to the protocol. Such a reply is a
-    /// violation by itself.
+    /// Adds a finding that lists the malformed replies. A reply that violates the protocol is an
+    /// anomaly regardless of the other operations.
     pub fn add_malformed_replies(&mut self, history: &History) {
         let malformed = history.clients().filter(|op| op.exception.is_some());
         let examples = malformed.map(|op| {
-            let problem = op
+            let message = op
                 .error
                 .as_deref()
                 .and_then(Value::as_str)
                 .unwrap_or_default();
-            let problem = problem.strip_prefix("indeterminate: ").unwrap_or(problem);
-            Example::new(format!("{problem} ({}, {})", op.f, place(op)), [op.index])
+            let message = message.strip_prefix("indeterminate: ").unwrap_or(message);
+            Example::new(format!("{message} ({}, {})", op.f, place(op)), [op.index])
         });
         self.add(
             "malformed-reply",
@@ -86,7 +86,7 @@ impl Findings {
         &self.findings
     }
 
-    /// Returns the first counterexamples of each finding in structured form.
+    /// Returns the first few counterexamples of each finding in structured form.
     pub fn contradictions(&self) -> &[Contradiction] {
         &self.contradictions
     }
@@ -107,8 +107,8 @@ pub fn indented(
     text
 }
 
-/// Returns whether there is a finding that is not in `excluded`. Callers exclude the anomalies that
-/// only a finished run can prove.
+/// Returns whether any finding has an anomaly name that is not in `excluded`. Callers use this to
+/// ignore anomalies that are conclusive only after the run has finished.
 pub fn has_other_than(findings: &[Finding], excluded: &[&str]) -> bool {
     let mut names = findings.iter().map(|finding| &*finding.anomaly);
     names.any(|name| !excluded.contains(&name))

@@ -33,9 +33,9 @@ pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
 pub use references::cite;
 
-/// A results key that is present if the verdict is unknown only because Maelstrom's checker crashes
-/// on the history. Its value is whether Eddy's checker, which does not crash, found the history
-/// valid.
+/// The key in a results map for Eddy's own verdict. The key is present if the verdict is unknown
+/// only because Maelstrom's checker would crash on the history. The value is `true` if Eddy's
+/// checker found the history valid.
 pub const VALID_IN_EDDY: &str = "valid-in-eddy?";
 
 /// The outcome of a check. Verdicts are ordered by severity (valid, unknown, invalid), so the
@@ -98,8 +98,8 @@ impl Verdict {
     }
 }
 
-/// A callback for checkers that work key by key. It receives each key's verdict as soon as it is
-/// known.
+/// A callback for checkers that check each key separately. The callback receives a key's verdict as
+/// soon as that key has been checked.
 pub type OnKey<'a> = &'a dyn Fn(&Value, Verdict);
 
 /// The common interface of all checker results.
@@ -112,10 +112,10 @@ pub trait Analysis: Any + Debug {
     /// Returns the results map with Maelstrom's keys, including `:valid?`.
     fn to_edn(&self) -> Value;
 
-    /// Returns whether the history proves an anomaly regardless of how it might have continued.
+    /// Returns whether the history proves an anomaly, no matter how the run would have continued.
     /// This decides the verdict of an interrupted run. For example, a value that is missing at the
-    /// end proves nothing, because it may still have been in flight. A read of a value that was
-    /// never written does prove an anomaly.
+    /// end proves nothing, because the value may still have been in flight. A read of a value that
+    /// was never written does prove an anomaly.
     fn proves_anomaly(&self) -> bool {
         false
     }
@@ -125,8 +125,8 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns one structured entry per example of an anomaly. Reports list these entries, and
-    /// root-cause explanations start from them. By default, there is one entry per finding.
+    /// Returns the counterexamples in structured form. Reports list them and use them as the
+    /// starting point of root-cause analysis. By default, there is one counterexample per finding.
     fn contradictions(&self) -> Vec<Contradiction> {
         let findings = self.findings().into_iter();
         findings.map(Contradiction::from).collect()
@@ -149,13 +149,14 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns a few values that some node is missing. The report traces each value's path through
-    /// the cluster.
+    /// Returns a few values that are missing from at least one node. The report traces each value's
+    /// path through the cluster.
     fn values_to_trace(&self) -> Vec<Value> {
         Vec::new()
     }
 
-    /// Returns the run's metrics, which appear in tables and for which suites set targets.
+    /// Returns the run's metrics. Result tables show them, and test suites can set targets for
+    /// them.
     fn figures(&self) -> Vec<Figure> {
         Vec::new()
     }
@@ -201,10 +202,11 @@ impl Finding {
 /// A metric of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Figure {
-    /// The name that suites use, such as `split-brain-ms`. It ends with the unit, if there is one.
+    /// The metric's name in test suites, such as `split-brain-ms`. The name ends with the unit, if
+    /// there is one.
     pub name: String,
-    /// The value, or `None` if it is undefined for the run, such as a failover time without a
-    /// failover.
+    /// The value, or `None` if the metric is undefined. For example, a run without a failover has
+    /// no failover time.
     pub value: Option<f64>,
 }
 
@@ -223,8 +225,8 @@ impl Figure {
 pub struct CheckerError {
     /// The reason for the failure.
     pub message: String,
-    /// Whether the error also voids the verdicts of all other checkers, as a failed assertion in
-    /// Jepsen's analysis does.
+    /// Whether the error also overrides the verdicts of all other checkers, as a failed assertion
+    /// in Jepsen's analysis does.
     pub fatal: bool,
 }
 

@@ -1,8 +1,7 @@
 //! Formats references to operations, processes and times, and finds such references in text.
 //!
-//! Checkers write plain sentences with [`cite`] and [`place`]. Code that displays a sentence, such
-//! as a report that turns references into links, splits it with [`parts`]. No other code parses
-//! these sentences.
+//! Checkers write plain sentences with [`cite`] and [`place`]. To turn the references into links, a
+//! report splits each sentence with [`parts`]. No other code parses these sentences.
 
 use crate::history::Operation;
 
@@ -59,17 +58,17 @@ impl<'t> Part<'t> {
 /// Splits a sentence into its parts.
 pub fn parts(text: &str) -> Vec<Part<'_>> {
     let (mut parts, mut rest) = (Vec::new(), text);
-    while let Some(next) = rest.chars().next() {
+    while let Some(first_char) = rest.chars().next() {
         let word = take_while(&mut rest, |c| c.is_alphanumeric() || "_-.".contains(c));
         match word {
-            "" => parts.push(Part::Text(take(&mut rest, next.len_utf8()))),
+            "" => parts.push(Part::Text(take_bytes(&mut rest, first_char.len_utf8()))),
             "operation" | "operations" | "op" | "ops" => {
                 parts.push(Part::Text(word));
-                parts.extend(numbers(&mut rest, Part::Operation));
+                parts.extend(take_numbers(&mut rest, Part::Operation));
             }
-            "process" | "processes" => match &numbers(&mut rest, Part::Process)[..] {
+            "process" | "processes" => match &take_numbers(&mut rest, Part::Process)[..] {
                 [] => parts.push(Part::Text(word)),
-                numbers => parts.extend([Part::ProcessNoun(word)].iter().chain(numbers)),
+                number_parts => parts.extend([Part::ProcessNoun(word)].iter().chain(number_parts)),
             },
             word if is_time(word, rest) => parts.push(Part::Time(word)),
             // A trailing period is not part of a name.
@@ -86,37 +85,42 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
 /// Returns whether `word` is a decimal fraction and `rest` starts with the unit `s`.
 fn is_time(word: &str, rest: &str) -> bool {
     let is_number = word.contains('.') && word.chars().all(|c| c.is_ascii_digit() || c == '.');
-    let unit = rest.strip_prefix(" s");
-    is_number && unit.is_some_and(|after| !after.starts_with(char::is_alphanumeric))
+    let after_unit = rest.strip_prefix(" s");
+    is_number && after_unit.is_some_and(|suffix| !suffix.starts_with(char::is_alphanumeric))
 }
 
-/// Returns whether a text begins with an integer, and not with a time such as `1.500 s` or `1.500–2.000 ms`.
+/// Returns whether `text` begins with an integer rather than with a time such as `1.500 s` or
+/// `1.500–2.000 ms`.
 fn begins_with_integer(text: &str) -> bool {
-    let after = text.trim_start_matches(|c: char| c.is_ascii_digit());
-    let is_fraction = after
+    let suffix = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    let is_fraction = suffix
         .strip_prefix('.')
-        .is_some_and(|after| after.starts_with(|c: char| c.is_ascii_digit()));
-    after.len() < text.len() && !is_fraction && !after.starts_with('–')
+        .is_some_and(|suffix| suffix.starts_with(|c: char| c.is_ascii_digit()));
+    suffix.len() < text.len() && !is_fraction && !suffix.starts_with('–')
 }
 
 /// Consumes the first `length` bytes of `rest`.
-fn take<'t>(rest: &mut &'t str, length: usize) -> &'t str {
-    let (taken, after) = rest.split_at(length);
-    *rest = after;
-    taken
+fn take_bytes<'t>(rest: &mut &'t str, length: usize) -> &'t str {
+    let (prefix, suffix) = rest.split_at(length);
+    *rest = suffix;
+    prefix
 }
 
 fn take_while<'t>(rest: &mut &'t str, predicate: impl Fn(char) -> bool) -> &'t str {
-    take(rest, rest.find(|c| !predicate(c)).unwrap_or(rest.len()))
+    take_bytes(rest, rest.find(|c| !predicate(c)).unwrap_or(rest.len()))
 }
 
 /// Consumes a list of numbers such as ` 12, 14 and 15`.
-fn numbers<'t>(rest: &mut &'t str, part: fn(&'t str) -> Part<'t>) -> Vec<Part<'t>> {
+fn take_numbers<'t>(rest: &mut &'t str, make_part: fn(&'t str) -> Part<'t>) -> Vec<Part<'t>> {
     let (mut parts, mut separators) = (Vec::new(), &[" "][..]);
-    let follows = |rest: &str, text: &str| rest.strip_prefix(text).is_some_and(begins_with_integer);
-    while let Some(separator) = separators.iter().find(|text| follows(rest, text)) {
-        parts.push(Part::Text(take(rest, separator.len())));
-        parts.push(part(take_while(rest, |c| c.is_ascii_digit())));
+    let is_followed_by_integer =
+        |rest: &str, text: &str| rest.strip_prefix(text).is_some_and(begins_with_integer);
+    while let Some(separator) = separators
+        .iter()
+        .find(|text| is_followed_by_integer(rest, text))
+    {
+        parts.push(Part::Text(take_bytes(rest, separator.len())));
+        parts.push(make_part(take_while(rest, |c| c.is_ascii_digit())));
         separators = &[", ", " and ", " or "];
     }
     parts
@@ -137,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn formatted_reference_is_parsed_back() {
+    fn formatted_reference_round_trips() {
         let history = history("3 invoke read nil :time 1500400000");
         let operation = history.get(0).unwrap();
         let text = format!("missed by {}", cite(operation));
@@ -146,10 +150,10 @@ mod tests {
             Part::Time("1.500"),
             Part::Operation("0"),
         ];
-        let found = parts(&text);
+        let actual = parts(&text);
         assert!(
-            expected.iter().all(|part| found.contains(part)),
-            "{found:?}"
+            expected.iter().all(|part| actual.contains(part)),
+            "{actual:?}"
         );
         assert_eq!(operations(&place(operation)), ["0"]);
     }

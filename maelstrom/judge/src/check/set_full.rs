@@ -2,19 +2,20 @@
 //!
 //! Every read returns the whole set, so each read either contains an element or misses it. An
 //! element is *known* from its first acknowledgement or its first appearance in a read. For each
-//! element, the checker compares the last read that contained it with the last read that missed it,
-//! in invocation order:
+//! element, the checker finds the last read that contained the element and the last read that
+//! missed it, in invocation order:
 //!
-//! - If the read that contained it is later, the element is *stable*. Its *stable latency* is the
-//!   time from when it became known to the last read that missed it.
-//! - If the read that missed it is later, and began after the element was known, the element is
-//!   *lost*.
+//! - If the read that contained the element is later, the element is *stable*. Its *stable latency*
+//!   is the time from when it became known until the last read that missed it.
+//! - If the read that missed the element is later, and began after the element was known, the
+//!   element is *lost*.
 //!
 //! Those are the rules of Jepsen's `set-full` checker. A run ends with a final phase, in which
-//! every client reads once after the cluster has recovered. Jepsen's rules detect a node with
-//! missing elements only if that node's final read happens to begin last. This checker therefore
-//! adds one rule: an element that was known when the final phase began is lost unless every final
-//! read contains it. A history without final reads gets the same verdict as in Jepsen.
+//! every client reads once after the cluster has recovered. Jepsen's rules detect that a node is
+//! missing elements only if the node's final read happens to begin last. This checker therefore
+//! adds one rule: if an element was known when the final phase began, every final read must contain
+//! it. Otherwise, the element is lost. A history without final reads gets the same verdict as in
+//! Jepsen.
 //!
 //! The broadcast and g-set workloads both use this checker. Its running time is linear in the
 //! number of elements and the total length of all reads, apart from sorting the elements.
@@ -36,8 +37,8 @@ use crate::history::{History, Kind, Operation, Process, quantile};
 
 use elements::{Element, Elements, Read};
 
-/// The number of slowest elements that the results show in detail.
-const WORST: usize = 8;
+/// The maximum length of `SetAnalysis::worst_stale`.
+const WORST_STALE_MAX: usize = 8;
 
 /// The outcome for one element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +52,7 @@ pub enum Outcome {
     NeverRead,
 }
 
-/// An element that some read missed after it was known.
+/// An element that was already known when a read missed it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct StaleElement {
@@ -59,9 +60,9 @@ pub struct StaleElement {
     pub element: Value,
     /// The time until every read contained the element.
     pub stable_latency: Duration,
-    /// The first operation that proves that the element exists: its add or a read.
+    /// The operation that made the element known: its add, or the first read that contained it.
     pub known: Operation,
-    /// The invocation of the last read that missed it.
+    /// The invocation of the last read that missed the element.
     pub last_absent: Operation,
 }
 
@@ -71,11 +72,12 @@ pub struct StaleElement {
 pub struct LostElement {
     /// The element.
     pub element: Value,
-    /// The index of the first completion that proves that the element exists: its add or a read.
+    /// The index of the completion that made the element known: its add, or the first read that
+    /// contained it.
     pub known: usize,
-    /// The index of the completion of the last read that contained the element.
+    /// The completion index of the last read that contained the element.
     pub last_present: Option<usize>,
-    /// The index of the completion of the last read that missed the element.
+    /// The completion index of the last read that missed the element.
     pub last_absent: usize,
 }
 
@@ -93,10 +95,10 @@ pub struct SetAnalysis {
     pub lost_elements: Vec<LostElement>,
     /// The elements that are neither stable nor lost, in ascending order.
     pub never_read: Vec<Value>,
-    /// The stable elements with a latency above zero, ascending.
+    /// The stable elements with a latency above zero, in ascending order.
     pub stale: Vec<Value>,
-    /// The slowest stale elements, slowest first. Among equally slow elements, the greatest is
-    /// first.
+    /// The stale elements with the highest latencies, in descending order of latency and then of
+    /// value.
     pub worst_stale: Vec<StaleElement>,
     /// The elements that appeared several times in one read, each with its highest number of
     /// copies.
@@ -129,23 +131,28 @@ impl SetAnalysis {
     }
 }
 
-/// Checks a set history. `add` is the name of the function that adds an element, such as
+/// Checks a set history. `add_function` is the name of the function that adds an element, such as
 /// `broadcast`.
-pub fn check(history: &History, add: &str) -> SetAnalysis {
-    check_with_nodes(history, add, &|_| None)
+pub fn check(history: &History, add_function: &str) -> SetAnalysis {
+    check_with_nodes(history, add_function, &|_| None)
 }
 
-/// A function that returns the node that a process is connected to, if it is known.
+/// A function that maps a client process to the name of its node, or to `None` if the node is
+/// unknown.
 pub type NodeOf<'a> = dyn Fn(Process) -> Option<String> + 'a;
 
 /// Like `check`, but the explanation names nodes instead of processes.
-pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> SetAnalysis {
+pub fn check_with_nodes(
+    history: &History,
+    add_function: &str,
+    node_of: &NodeOf<'_>,
+) -> SetAnalysis {
     let mut elements = Elements::default();
     let mut reads = Vec::new();
     for op in history.clients() {
         match (op.kind, history.invocation(op)) {
-            (Kind::Invoke, _) if op.f == add => elements.insert(&op.value, op.index),
-            (Kind::Ok, Some(invocation)) if op.f == add => {
+            (Kind::Invoke, _) if op.f == add_function => elements.insert(&op.value, op.index),
+            (Kind::Ok, Some(invocation)) if op.f == add_function => {
                 elements.acknowledge(&invocation.value, op.index);
             }
             (Kind::Ok, Some(invocation)) if op.f == "read" => {
@@ -159,9 +166,9 @@ pub fn check_with_nodes(history: &History, add: &str, node_of: &NodeOf<'_>) -> S
         }
     }
     elements.process_reads(reads);
-    let finals = history.clients().find(|op| op.f == "read" && op.is_final());
-    let elements = elements.sorted(finals.map(|op| op.index));
-    report::analyze(history, add, elements, node_of)
+    let first_final_read = history.clients().find(|op| op.f == "read" && op.is_final());
+    let elements = elements.into_sorted(first_final_read.map(|op| op.index));
+    report::analyze(history, add_function, elements, node_of)
 }
 
 impl Element<'_> {
@@ -179,7 +186,7 @@ impl Element<'_> {
     }
 
     /// Returns the time from when the element became known until just after `read` began. Returns
-    /// zero if there is no read or if it began earlier.
+    /// zero if `read` is `None` or began before the element became known.
     fn latency(&self, history: &History, read: Option<usize>) -> Duration {
         let time = |index: Option<usize>| index.and_then(|i| history.get(i)).map(|op| op.time);
         let end = time(read).map_or(Duration::ZERO, |time| time + Duration::from_nanos(1));

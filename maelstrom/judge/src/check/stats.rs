@@ -1,7 +1,8 @@
 //! Counts operations by function and outcome.
 //!
-//! If no operation of some function ended `ok`, that function was never tested. This makes the run
-//! invalid, regardless of the workload's verdict.
+//! An operation's function is its `f` field, such as `read`. If no call of a function ended `ok`,
+//! that function was never tested. This makes the run invalid, regardless of the workload's
+//! verdict.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use crate::history::{History, Kind};
 /// informational.
 pub const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 
-/// The numbers of completed operations by outcome.
+/// The number of completed operations with each outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counts {
@@ -62,11 +63,11 @@ pub struct StatsAnalysis {
     pub by_f: BTreeMap<String, Counts>,
     /// The first error of each function.
     errors: BTreeMap<String, Value>,
-    /// Whether one success of any function is enough.
+    /// Whether a single successful operation, of any function, makes the run valid.
     accepts_any_success: bool,
 }
 
-/// Counts completions.
+/// Counts the completed operations in `history`.
 pub fn check(history: &History) -> StatsAnalysis {
     let mut stats = StatsAnalysis::default();
     for op in history.clients().filter(|op| op.kind != Kind::Invoke) {
@@ -85,8 +86,8 @@ pub fn check(history: &History) -> StatsAnalysis {
 }
 
 impl StatsAnalysis {
-    /// Relaxes the check to require only one successful operation of any function. This suits runs
-    /// whose faults keep even a correct cluster unavailable most of the time.
+    /// Relaxes the check to require only one successful operation of any function. Use this if the
+    /// injected faults make even a correct cluster unavailable most of the time.
     pub fn accepting_any_success(self) -> StatsAnalysis {
         StatsAnalysis {
             accepts_any_success: true,
@@ -95,11 +96,11 @@ impl StatsAnalysis {
     }
 
     /// Returns the functions that should have ended `ok` at least once but never did.
-    fn never_succeeded(&self) -> impl Iterator<Item = (&str, &Counts)> {
-        let is_excused = self.accepts_any_success && self.overall.ok > 0;
+    fn functions_without_success(&self) -> impl Iterator<Item = (&str, &Counts)> {
+        let is_exempt = self.accepts_any_success && self.overall.ok > 0;
         self.by_f
             .iter()
-            .filter(move |_| !is_excused)
+            .filter(move |_| !is_exempt)
             .map(|(f, counts)| (f.as_str(), counts))
             .filter(|(f, counts)| counts.ok == 0 && !NEVER_OK.contains(f))
     }
@@ -107,7 +108,7 @@ impl StatsAnalysis {
 
 impl Analysis for StatsAnalysis {
     fn verdict(&self) -> Verdict {
-        Verdict::from_valid(self.never_succeeded().next().is_none())
+        Verdict::from_valid(self.functions_without_success().next().is_none())
     }
 
     fn to_edn(&self) -> Value {
@@ -123,7 +124,7 @@ impl Analysis for StatsAnalysis {
 
     fn explanation(&self) -> Option<String> {
         let lines: Vec<_> = self
-            .never_succeeded()
+            .functions_without_success()
             .map(|(f, Counts { fail, info, .. })| {
                 let error = match self.errors.get(f) {
                     Some(error) => format!(". The first error: {}", describe_error(error)),
@@ -140,7 +141,7 @@ impl Analysis for StatsAnalysis {
 fn describe_error(error: &Value) -> String {
     match &*error.words() {
         "net-timeout" => "timed out waiting for a reply".to_owned(),
-        words => words.trim_start_matches("indeterminate: ").to_owned(),
+        text => text.trim_start_matches("indeterminate: ").to_owned(),
     }
 }
 
@@ -150,16 +151,16 @@ mod tests {
     use crate::check::tests::{history, value};
 
     #[test]
-    fn accepting_any_success_requires_one_success() {
-        let failed = "0 invoke cas [1 2]\n0 fail cas [1 2]";
+    fn relaxed_check_requires_one_success() {
+        let failed_cas = "0 invoke cas [1 2]\n0 fail cas [1 2]";
         let verdict = |text: &str| check(&history(text)).accepting_any_success().verdict();
-        assert_eq!(verdict(failed), Verdict::Invalid);
-        let with_read = format!("{failed}\n0 invoke read nil\n0 ok read 1");
+        assert_eq!(verdict(failed_cas), Verdict::Invalid);
+        let with_read = format!("{failed_cas}\n0 invoke read nil\n0 ok read 1");
         assert_eq!(verdict(&with_read), Verdict::Valid);
     }
 
     #[test]
-    fn one_ok_of_each_function_is_enough() {
+    fn one_success_per_function_is_valid() {
         let stats = check(&history(
             "0 invoke read nil
              0 fail read nil
@@ -185,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_function_that_never_succeeds_is_invalid_unless_exempt() {
+    fn function_without_success_is_invalid_unless_exempt() {
         let run = |f: &str| {
             check(&history(&format!(
                 "0 invoke read 1\n0 ok read 1\n1 invoke {f} 1\n1 info {f} 1"

@@ -14,8 +14,10 @@ pub(crate) fn deterministic() -> ProptestConfig {
     }
 }
 
-/// Returns the number of random histories that a test tries: `ORACLE_CASES` if it is set, and
-/// `sample` otherwise.
-pub(crate) fn cases(sample: u64) -> u64 {
-    std::env::var("ORACLE_CASES").map_or(sample, |it| it.parse().expect("ORACLE_CASES is a number"))
+/// Returns the number of random histories to test: the value of the environment variable
+/// `ORACLE_CASES` if it is set, and `default` otherwise.
+pub(crate) fn cases(default: u64) -> u64 {
+    std::env::var("ORACLE_CASES").map_or(default, |text| {
+        text.parse().expect("ORACLE_CASES is a number")
+    })
 }

@@ -15,18 +15,18 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::model::Symbol;
-use super::problem::{Problem, Step, insert, remove};
-use super::tally::Tally;
+use super::problem::{Problem, Step, insert_sorted, remove_sorted};
+use super::tally::ClassCounts;
 
-/// How often an unanswered call may take effect. All variants except `Once` relax the problem:
-/// it becomes cheaper to decide and accepts more histories. A history that a relaxed problem
-/// rejects is not linearizable, but acceptance proves nothing.
+/// A limit on how often an unanswered call may take effect. All variants except `Once` relax the
+/// check, which makes it cheaper but lets it accept more histories. If a relaxed check rejects a
+/// history, the history is not linearizable. If it accepts the history, the result is inconclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReuseLimit {
     /// At most once. This is the exact problem.
     Once,
-    /// Calls that set this state share one limit: their total number. All other calls may take
-    /// effect any number of times.
+    /// The calls that set this state share one limit: together, they may take effect as many times
+    /// as there are such calls. All other calls may take effect any number of times.
     SharedFor(Symbol),
     /// Any number of times.
     Unlimited,
@@ -35,16 +35,17 @@ pub(super) enum ReuseLimit {
 /// A state of the search: the calls placed so far and their effect.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
-    /// The index of the first required call that has not been placed.
+    /// The index of the first required (answered) call that has not been placed.
     pub layer: u32,
     /// The current state of the register.
     pub state: Symbol,
-    /// The calls beyond the layer that have already been placed and that change the state.
+    /// The state-changing calls after index `layer` that have already been placed.
     pub effects: Vec<u32>,
-    /// The calls beyond the layer that have already been placed and that do not change the state.
+    /// The read-only calls after index `layer` that have already been placed.
     pub reads: Vec<u32>,
-    /// The unanswered calls that have been used.
-    pub spent: Tally,
+    /// The number of unanswered calls of each class that have been placed. A class is a group of
+    /// equal unanswered calls.
+    pub spent: ClassCounts,
 }
 
 /// A transition of the search: the resulting configuration, and the calls that it places, in order.
@@ -61,19 +62,19 @@ pub(super) struct UnansweredPaths {
     pub moves: Vec<Move>,
     /// For each class, the limit that blocked a path. More moves could exist only if fewer calls of
     /// the class than this limit had been spent.
-    pub blocking_limits: Tally,
+    pub blocking_limits: ClassCounts,
     /// The cost of finding the moves, in units of the search budget.
     pub effort: usize,
 }
 
-/// The number of path comparisons that cost as much budget as one configuration.
+/// This many path comparisons are charged to the budget as one configuration.
 const COMPARISONS_PER_CONFIGURATION: usize = 16;
 
 /// A sequence of unanswered calls and the state that it reaches.
 #[derive(Clone, Default)]
 struct UnansweredPath {
     state: Symbol,
-    used: Tally,
+    used: ClassCounts,
     steps: Vec<Step>,
 }
 
@@ -91,19 +92,19 @@ impl Problem {
         self.place_reads(root, Vec::new())
     }
 
-    /// Places the calls that involve no choice, layer by layer: pending reads that match the state.
+    /// Places all pending reads that match the state, and advances the layer as far as possible.
     fn place_reads(&self, mut config: Configuration, mut steps: Vec<Step>) -> Move {
-        while config.layer < self.layers() {
+        while config.layer < self.layer_count() {
             for read in self.pending(config.layer, false) {
                 if self.op(read).needs() == Some(config.state)
                     && config.reads.binary_search(&read).is_err()
                 {
-                    insert(&mut config.reads, read);
+                    insert_sorted(&mut config.reads, read);
                     steps.push(Step::Required(read));
                 }
             }
-            if !remove(&mut config.reads, config.layer)
-                && !remove(&mut config.effects, config.layer)
+            if !remove_sorted(&mut config.reads, config.layer)
+                && !remove_sorted(&mut config.effects, config.layer)
             {
                 // Forget the spent counts of classes that no remaining call can observe.
                 config
@@ -117,13 +118,13 @@ impl Problem {
     }
 
     /// Places one required call that changes the state.
-    fn place(&self, config: &Configuration, call: u32, path: UnansweredPath) -> Move {
+    fn place_call(&self, config: &Configuration, call: u32, path: UnansweredPath) -> Move {
         let state = self.op(call).sets().unwrap_or(path.state);
         let mut to = Configuration {
             state,
             ..with_path_spent(config, &path)
         };
-        insert(&mut to.effects, call);
+        insert_sorted(&mut to.effects, call);
         let mut steps = path.steps;
         steps.push(Step::Required(call));
         self.place_reads(to, steps)
@@ -152,19 +153,19 @@ impl Problem {
         let is_legal = |&call: &u32| self.op(call).step(config.state).is_some();
         let candidates = self.candidates(config).into_iter().filter(is_legal);
         let mut moves: Vec<_> = candidates
-            .map(|call| self.place(config, call, empty_path.clone()))
+            .map(|call| self.place_call(config, call, empty_path.clone()))
             .collect();
         self.sort_most_promising_last(&mut moves);
         moves
     }
 
     /// Returns the moves that start with unanswered calls, or `None` if finding them costs more
-    /// than `effort_max`. The number of paths can be exponential in the number of unanswered calls.
+    /// than `max_effort`. The number of paths can be exponential in the number of unanswered calls.
     pub fn unanswered_paths(
         &self,
         config: &Configuration,
         reuse_limit: ReuseLimit,
-        effort_max: usize,
+        max_effort: usize,
     ) -> Option<UnansweredPaths> {
         let candidates = self.candidates(config);
         let reads = self.pending(config.layer, false);
@@ -172,21 +173,23 @@ impl Problem {
             .filter(|read| config.reads.binary_search(read).is_err())
             .collect();
         let needs = |&call: &u32| self.op(call).needs();
-        let needed: BTreeSet<Symbol> = candidates.iter().chain(&reads).filter_map(needs).collect();
-        let useful_classes = self.useful_classes(config, &candidates, needed.clone());
+        let needed_states: BTreeSet<Symbol> =
+            candidates.iter().chain(&reads).filter_map(needs).collect();
+        let useful_classes = self.useful_classes(config, &candidates, needed_states.clone());
         let mut paths = UnansweredPaths::default();
-        let reached = self.explore(config, &useful_classes, reuse_limit, effort_max, &mut paths)?;
+        let reached_paths =
+            self.explore_paths(config, &useful_classes, reuse_limit, max_effort, &mut paths)?;
         let moves = &mut paths.moves;
-        for path in reached
+        for path in reached_paths
             .into_iter()
             .skip(1)
-            .filter(|path| needed.contains(&path.state))
+            .filter(|path| needed_states.contains(&path.state))
         {
             for call in candidates
                 .iter()
                 .filter(|&call| needs(call) == Some(path.state))
             {
-                moves.push(self.place(config, *call, path.clone()));
+                moves.push(self.place_call(config, *call, path.clone()));
             }
             if reads.iter().any(|read| needs(read) == Some(path.state)) {
                 let to = Configuration {
@@ -200,15 +203,16 @@ impl Problem {
         Some(paths)
     }
 
-    /// Returns the paths through calls of `classes`, starting with the empty path. A path is
-    /// skipped if a known path reaches the same state with a subset of its calls. Records the cost
-    /// in `effort`, and the limits that blocked further paths in `blocking_limits`.
-    fn explore(
+    /// Returns the possible sequences (paths) of calls from `classes`, starting with the empty
+    /// path. A path is skipped if a known path reaches the same state with a subset of its calls.
+    /// Records the cost in `effort`, and the limits that blocked further paths in
+    /// `blocking_limits`.
+    fn explore_paths(
         &self,
         config: &Configuration,
         classes: &[(u32, u32)],
         reuse_limit: ReuseLimit,
-        effort_max: usize,
+        max_effort: usize,
         UnansweredPaths {
             blocking_limits,
             effort,
@@ -219,14 +223,14 @@ impl Problem {
             state: config.state,
             ..UnansweredPath::default()
         };
-        let mut reached = vec![start];
+        let mut reached_paths = vec![start];
         let (mut next, mut comparisons) = (0, 0);
-        while next < reached.len() {
-            if comparisons / COMPARISONS_PER_CONFIGURATION > effort_max {
+        while next < reached_paths.len() {
+            if comparisons / COMPARISONS_PER_CONFIGURATION > max_effort {
                 return None;
             }
             for &(class, available) in classes {
-                let path = &reached[next];
+                let path = &reached_paths[next];
                 let op = self.optional[class as usize].op;
                 // A call without a precondition is useful only at the start of a path.
                 if next > 0 && op.needs().is_none() {
@@ -236,36 +240,37 @@ impl Problem {
                     continue;
                 };
                 let mut used = path.used.clone();
-                let counter = self.counter(class, available, state, config.layer, reuse_limit);
+                let counter =
+                    self.usage_counter(class, available, state, config.layer, reuse_limit);
                 if let Some((counter, _)) = counter {
                     used.add(counter, 1);
                 }
-                comparisons += reached.len();
-                if reached
+                comparisons += reached_paths.len();
+                if reached_paths
                     .iter()
-                    .any(|other| other.state == state && other.used.at_most(&used))
+                    .any(|other| other.state == state && other.used.is_subset_of(&used))
                 {
                     continue;
                 }
                 if let Some((counter, available)) = counter
-                    && config.spent.of(counter) + used.of(counter) > available
+                    && config.spent.get(counter) + used.get(counter) > available
                 {
-                    blocking_limits.raise(counter, available - path.used.of(counter));
+                    blocking_limits.raise(counter, available - path.used.get(counter));
                     continue;
                 }
                 let mut steps = path.steps.clone();
                 steps.push(Step::Optional(class));
-                reached.push(UnansweredPath { state, used, steps });
+                reached_paths.push(UnansweredPath { state, used, steps });
             }
             next += 1;
         }
         *effort = comparisons / COMPARISONS_PER_CONFIGURATION;
-        Some(reached)
+        Some(reached_paths)
     }
 
     /// For a call of `class` that sets `state`, returns the class that the call is counted under
     /// and the limit of that count. Returns `None` if the call is not counted.
-    fn counter(
+    fn usage_counter(
         &self,
         class: u32,
         available: u32,
@@ -276,7 +281,7 @@ impl Problem {
         match reuse_limit {
             ReuseLimit::Once => Some((class, available)),
             ReuseLimit::SharedFor(limited_state) if limited_state == state => {
-                let classes = self.leading_to(state);
+                let classes = self.classes_setting(state);
                 // Count under the class with the earliest invocation, which becomes available
                 // first.
                 let first_invocation = |class: &u32| self.optional[*class as usize].members[0];
@@ -290,14 +295,14 @@ impl Problem {
         }
     }
 
-    /// Returns the classes of unanswered calls that can help to reach one of the `wanted` states,
-    /// each with its number of available calls. A class that equals a candidate is excluded,
-    /// because the candidate is placed first.
+    /// Returns the classes of unanswered calls that can help to reach one of the `target_states`
+    /// states, each with its number of available calls. A class is excluded if its operation equals
+    /// that of a call in `candidates`, because the candidate is placed first.
     fn useful_classes(
         &self,
         config: &Configuration,
         candidates: &[u32],
-        mut wanted: BTreeSet<Symbol>,
+        mut target_states: BTreeSet<Symbol>,
     ) -> Vec<(u32, u32)> {
         let op = |class: u32| self.optional[class as usize].op;
         let is_useful = |class: &u32| {
@@ -305,14 +310,20 @@ impl Problem {
                 && candidates.iter().all(|&call| self.op(call) != op(*class))
         };
         let mut useful_classes = Vec::new();
-        let mut unvisited: Vec<Symbol> = wanted.iter().copied().collect();
+        let mut unvisited: Vec<Symbol> = target_states.iter().copied().collect();
         while !unvisited.is_empty() {
-            let setters = unvisited.drain(..).flat_map(|state| self.leading_to(state));
+            let setters = unvisited
+                .drain(..)
+                .flat_map(|state| self.classes_setting(state));
             let mut classes: Vec<u32> = setters.copied().filter(is_useful).collect();
             classes.sort_unstable();
             for class in classes {
                 useful_classes.push((class, self.available(class, config.layer)));
-                unvisited.extend(op(class).needs().filter(|state| wanted.insert(*state)));
+                unvisited.extend(
+                    op(class)
+                        .needs()
+                        .filter(|state| target_states.insert(*state)),
+                );
             }
         }
         useful_classes
@@ -324,13 +335,13 @@ impl Problem {
     fn sort_most_promising_last(&self, moves: &mut [Move]) {
         let is_write = |class: u32| self.optional[class as usize].op.needs().is_none();
         moves.sort_by_key(|Move { to, steps }| {
-            let is_write = steps
+            let write_steps = steps
                 .iter()
                 .filter(|s| matches!(s, Step::Optional(c) if is_write(*c)));
             (
                 to.layer,
                 Reverse(to.spent.total()),
-                Reverse(is_write.count()),
+                Reverse(write_steps.count()),
             )
         });
     }

@@ -8,35 +8,42 @@ use super::window::Window;
 
 /// Draws the operations of a window as bars. Only the order of events matters, so the bars are not
 /// to scale. The actual times appear next to the bars.
-pub(super) fn drawing(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> String {
+pub(super) fn draw_timeline(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> String {
     let calls = || window.calls.iter().map(|&call| &key.calls[call]);
-    let ends = calls().flat_map(|call| [Some(call.invoked), call.returned]);
-    let mut moments: Vec<usize> = ends.flatten().collect();
-    moments.sort();
-    let column = |moment: usize| 2 * moments.partition_point(|&m| m < moment);
-    let width = 2 * moments.len();
+    let endpoints = calls().flat_map(|call| [Some(call.invoked), call.returned]);
+    let mut times: Vec<usize> = endpoints.flatten().collect();
+    times.sort();
+    let column = |time: usize| 2 * times.partition_point(|&m| m < time);
+    let width = 2 * times.len();
     let names: Vec<String> = calls().map(|call| key.describe(call.op)).collect();
-    let widest = names.iter().map(|name| name.chars().count()).max();
-    let widest = widest.unwrap_or(0);
+    let name_width = names.iter().map(|name| name.chars().count()).max();
+    let name_width = name_width.unwrap_or(0);
     let mut text = String::new();
-    for (&number, name) in window.calls.iter().zip(&names) {
-        let call = &key.calls[number];
-        let invoked = column(call.invoked);
-        let returned = call.returned.map_or(width, column);
-        let bar = format!("{:invoked$}├{}┤", "", "─".repeat(returned - invoked - 1));
-        let mark = if number == stuck {
+    for (&index, name) in window.calls.iter().zip(&names) {
+        let call = &key.calls[index];
+        let start_column = column(call.invoked);
+        let end_column = call.returned.map_or(width, column);
+        let bar = format!(
+            "{:start_column$}├{}┤",
+            "",
+            "─".repeat(end_column - start_column - 1)
+        );
+        let marker = if index == stuck {
             "  <- impossible"
         } else {
             ""
         };
-        let when = key.when(call);
-        writeln!(text, "    {bar:width$} {name:widest$}  {when}{mark}")
-            .expect("writing to a string cannot fail");
+        let timing = key.format_process_and_time(call);
+        writeln!(
+            text,
+            "    {bar:width$} {name:name_width$}  {timing}{marker}"
+        )
+        .expect("writing to a string cannot fail");
     }
     text
 }
 
 /// Formats a time like `12.900 ms`.
-pub(super) fn milliseconds(time: Duration) -> String {
+pub(super) fn format_millis(time: Duration) -> String {
     format!("{:.3} ms", time.as_secs_f64() * 1e3)
 }

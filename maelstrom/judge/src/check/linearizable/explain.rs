@@ -1,11 +1,12 @@
-//! Explains in words why a key is not linearizable.
+//! Explains why a key is not linearizable.
 //!
-//! An explanation shows the shortest window of operations that cannot be ordered. If every value
-//! was written only once, it shows the operations on the conflicting values instead.
+//! An explanation shows the shortest *window*, or time span of the history, whose operations cannot
+//! be ordered. If every value was written only once, the explanation shows the operations on the
+//! conflicting values instead. The *stuck* call is the first call that cannot be linearized.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::drawing::{drawing, milliseconds};
+use super::drawing::{draw_timeline, format_millis};
 use super::model::{RegisterOp, Symbol};
 use super::once_written::{Precedes, Reason, Violation};
 use super::overwritten::Overwritten;
@@ -17,12 +18,12 @@ use crate::edn::Value;
 const MAX_LISTED: usize = 8;
 
 /// The number of preceding operations that are drawn if no window proves the violation by itself.
-const CONTEXT: usize = 6;
+const CONTEXT_CALLS: usize = 6;
 
 /// The maximum number of operations that are drawn for a conflict between values.
 const MAX_DRAWN: usize = 24;
 
-/// Why a key is not linearizable.
+/// An explanation of why a key is not linearizable.
 pub(super) struct Explanation {
     pub text: String,
     /// The calls that prove the violation.
@@ -33,8 +34,8 @@ pub(super) struct Explanation {
     pub states: BTreeSet<Symbol>,
 }
 
-/// Explains a violation on a register to which each value is written only once.
-pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanation {
+/// Explains a violation on a register whose written values are all distinct.
+pub(super) fn explain_violation(key: &KeyHistory<'_>, violation: Violation) -> Explanation {
     let stuck = violation.call;
     let returned = key.calls[stuck].returned;
     let earlier = key.calls.iter().filter(|call| call.returned.is_some());
@@ -48,9 +49,9 @@ pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanati
     let mut text = format!(
         "{}.\n{}{}\nNo other operation sets these values, so these operations cannot be ordered:\n{}",
         headline(key, stuck),
-        ordered_before(earlier),
-        contradiction(key, &violation.conflict.reason),
-        drawing(key, &window, stuck)
+        describe_ordered_prefix(earlier),
+        describe_conflict(key, &violation.conflict.reason),
+        draw_timeline(key, &window, stuck)
     );
     if omitted > 0 {
         text += &format!("  and {omitted} more operations that link these values\n");
@@ -63,19 +64,23 @@ pub(super) fn violation(key: &KeyHistory<'_>, violation: Violation) -> Explanati
     }
 }
 
-/// Explains that a call needs a value that had been overwritten when the call began.
-pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanation {
+/// Explains a stale read: the call observed a value that had been overwritten before the call
+/// began.
+pub(super) fn explain_overwritten(key: &KeyHistory<'_>, overwritten: Overwritten) -> Explanation {
     let Overwritten {
         call: stuck,
         setter,
-        by,
-    } = found;
+        overwriter,
+    } = overwritten;
     let origin_text = match setter {
-        Some(setter) => last_to_set(key, setter),
-        None => format!("The register held {} only initially.", needed(key, stuck)),
+        Some(setter) => describe_last_setter(key, setter),
+        None => format!(
+            "The register held {} only initially.",
+            required_value(key, stuck)
+        ),
     };
     let window = Window {
-        calls: setter.into_iter().chain([by, stuck]).collect(),
+        calls: setter.into_iter().chain([overwriter, stuck]).collect(),
         indeterminate: Vec::new(),
         from_start: setter.is_none(),
     };
@@ -83,58 +88,58 @@ pub(super) fn overwritten(key: &KeyHistory<'_>, found: Overwritten) -> Explanati
         "{}.\n{origin_text} Then {} overwrote it, and ended before this operation began.\nSo these operations cannot \
          be ordered:\n{}",
         headline(key, stuck),
-        key.name(&key.calls[by]),
-        drawing(key, &window, stuck),
+        key.describe_call(&key.calls[overwriter]),
+        draw_timeline(key, &window, stuck),
     );
     Explanation {
         text,
         calls: window.calls,
         stuck,
-        states: key.calls[by].op.sets().into_iter().collect(),
+        states: key.calls[overwriter].op.sets().into_iter().collect(),
     }
 }
 
 fn headline(key: &KeyHistory<'_>, stuck: usize) -> String {
-    let call = key.name(&key.calls[stuck]);
+    let call = key.describe_call(&key.calls[stuck]);
     format!(
         "key {} is not linearizable: {call} fits no order of the operations",
         key.key
     )
 }
 
-/// Returns the value that a call needs.
-fn needed<'k>(key: &'k KeyHistory<'_>, call: usize) -> &'k Value {
+/// Returns the value that the register must hold for a call to be legal.
+fn required_value<'k>(key: &'k KeyHistory<'_>, call: usize) -> &'k Value {
     let needed = key.calls[call].op.needs();
     needed.map_or(&Value::Nil, |value| key.value(value))
 }
 
-fn last_to_set(key: &KeyHistory<'_>, setter: usize) -> String {
+fn describe_last_setter(key: &KeyHistory<'_>, setter: usize) -> String {
     let setter = &key.calls[setter];
     let value = setter.op.sets().map(|value| key.value(value));
     let value = value.unwrap_or(&Value::Nil);
     format!(
         "The last operation that set the value to {value} was {}.",
-        key.name(setter)
+        key.describe_call(setter)
     )
 }
 
-/// Returns the calls of a conflict that are drawn, and the number of omitted calls.
+/// Selects the conflicting calls to draw. Also returns the number of omitted calls.
 fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
     let mut calls = violation.conflict.calls.clone();
     let total = calls.len();
     if total > MAX_DRAWN {
-        let named = match violation.conflict.reason {
+        let essential_calls = match violation.conflict.reason {
             Reason::NeverSet(call) => vec![call],
             Reason::ReplacedTwice(calls) => calls.to_vec(),
             Reason::Cycle => Vec::new(),
-            Reason::TooEarly(Precedes(a, b)) => vec![a, b],
+            Reason::OrderInverted(Precedes(a, b)) => vec![a, b],
             Reason::Interleaved([Precedes(a, b), Precedes(c, d)]) => vec![a, b, c, d],
         };
-        let mut free_slots = MAX_DRAWN - named.len() - 1;
+        let mut free_slots = MAX_DRAWN - essential_calls.len() - 1;
         calls.retain(|call| {
-            let is_named = named.contains(call) || *call == violation.call;
-            let is_drawn = is_named || free_slots > 0;
-            free_slots -= usize::from(is_drawn && !is_named);
+            let is_essential = essential_calls.contains(call) || *call == violation.call;
+            let is_drawn = is_essential || free_slots > 0;
+            free_slots -= usize::from(is_drawn && !is_essential);
             is_drawn
         });
     }
@@ -143,8 +148,8 @@ fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
 }
 
 /// Describes the reason for a conflict.
-fn contradiction(key: &KeyHistory<'_>, reason: &Reason) -> String {
-    let name = |call: usize| key.describe(key.calls[call].op);
+fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
+    let describe = |call: usize| key.describe(key.calls[call].op);
     match *reason {
         Reason::NeverSet(call) => {
             let (value, returned) = (key.calls[call].op.needs(), key.calls[call].returned);
@@ -154,39 +159,39 @@ fn contradiction(key: &KeyHistory<'_>, reason: &Reason) -> String {
             match failed {
                 Some(failed) => format!(
                     "Only a failed operation would have set the value: {}.",
-                    key.name(&failed)
+                    key.describe_call(&failed)
                 ),
                 None => "No operation that sets the value had begun yet.".to_owned(),
             }
         }
         Reason::ReplacedTwice([a, b]) => format!(
             "But both {} and {} replaced {}, which was set only once.",
-            name(a),
-            name(b),
-            needed(key, a),
+            describe(a),
+            describe(b),
+            required_value(key, a),
         ),
         Reason::Cycle => {
             "Each of these operations needs the value that another one sets.".to_owned()
         }
-        Reason::TooEarly(Precedes(a, b)) => format!(
+        Reason::OrderInverted(Precedes(a, b)) => format!(
             "But {} had ended when {} began, although the values require the opposite order.",
-            name(a),
-            name(b),
+            describe(a),
+            describe(b),
         ),
         Reason::Interleaved([Precedes(a, b), Precedes(c, d)]) => format!(
             "But {} had ended when {} began, and {} when {} began: each value would have to come before the other.",
-            name(a),
-            name(b),
-            name(c),
-            name(d),
+            describe(a),
+            describe(b),
+            describe(c),
+            describe(d),
         ),
     }
 }
 
 /// Returns a sentence about how many earlier operations can be ordered, or an empty string if there
 /// are none.
-fn ordered_before(before: usize) -> String {
-    let operations = match before {
+fn describe_ordered_prefix(earlier_count: usize) -> String {
+    let operations = match earlier_count {
         0 => return String::new(),
         1 => "operation".to_owned(),
         count => format!("{count} operations"),
@@ -195,17 +200,17 @@ fn ordered_before(before: usize) -> String {
 }
 
 /// Explains that the call `stuck` cannot be linearized, because the register can only hold one of
-/// `states`. `before` is the number of calls that returned earlier and can be ordered.
-pub(super) fn stuck(
+/// `states`. `earlier_count` is the number of calls that returned earlier and can be ordered.
+pub(super) fn explain_stuck(
     key: &KeyHistory<'_>,
     stuck: usize,
     states: BTreeSet<Symbol>,
-    before: usize,
+    earlier_count: usize,
 ) -> Explanation {
     let window = window::shortest(&key.calls, stuck);
     let mut text = headline(key, stuck) + &describe_possible_values(key, stuck, &states) + "\n";
-    text += &ordered_before(before);
-    if let Some(origin) = origin(key, stuck, window.as_ref()) {
+    text += &describe_ordered_prefix(earlier_count);
+    if let Some(origin) = describe_origin(key, stuck, window.as_ref()) {
         text += &(origin + "\n");
     }
     let indeterminate_title = match window {
@@ -219,10 +224,13 @@ pub(super) fn stuck(
         Some(_) => "Whatever the register held before, these operations cannot be ordered:",
         None => "The preceding operations:",
     };
-    let window = window.unwrap_or_else(|| context(key, stuck));
-    text += &format!("{title}\n{}", drawing(key, &window, stuck));
+    let window = window.unwrap_or_else(|| context_window(key, stuck));
+    text += &format!("{title}\n{}", draw_timeline(key, &window, stuck));
     if !window.indeterminate.is_empty() {
-        text += &format!("  {indeterminate_title}\n{}", indeterminate(key, &window));
+        text += &format!(
+            "  {indeterminate_title}\n{}",
+            list_indeterminate(key, &window)
+        );
     }
     Explanation {
         text,
@@ -239,21 +247,21 @@ fn describe_possible_values(
     states: &BTreeSet<Symbol>,
 ) -> String {
     let call = &key.calls[stuck];
-    let possible = reachable_states(key, states, call.returned);
+    let possible_states = reachable_states(key, states, call.returned);
     if call
         .op
         .needs()
-        .is_some_and(|needed| possible.contains(&needed))
+        .is_some_and(|needed| possible_states.contains(&needed))
     {
         // An unanswered call could have set the needed value, but that unanswered call was already
         // needed to explain an earlier result.
-        let values_text = alternatives(key, states);
+        let values_text = format_alternatives(key, states);
         return format!(
             ". The register held {values_text}, and every unanswered operation that could have changed it in time was \
              needed earlier."
         );
     }
-    let values_text = alternatives(key, &possible);
+    let values_text = format_alternatives(key, &possible_states);
     format!(": the register could only hold {values_text}.")
 }
 
@@ -262,26 +270,26 @@ fn describe_possible_values(
 fn reachable_states(
     key: &KeyHistory<'_>,
     states: &BTreeSet<Symbol>,
-    before: Option<usize>,
+    deadline: Option<usize>,
 ) -> BTreeSet<Symbol> {
     let unanswered = key.calls.iter().filter(|call| call.returned.is_none());
-    let unanswered = unanswered.filter(|call| Some(call.invoked) < before);
+    let unanswered = unanswered.filter(|call| Some(call.invoked) < deadline);
     let unanswered: BTreeSet<RegisterOp> = unanswered.map(|call| call.op).collect();
-    let mut possible = states.clone();
+    let mut possible_states = states.clone();
     loop {
-        let reached = possible
+        let reached = possible_states
             .iter()
             .flat_map(|&state| unanswered.iter().filter_map(move |op| op.step(state)));
-        let reached: BTreeSet<Symbol> = reached.filter(|s| !possible.contains(s)).collect();
+        let reached: BTreeSet<Symbol> = reached.filter(|s| !possible_states.contains(s)).collect();
         if reached.is_empty() {
-            return possible;
+            return possible_states;
         }
-        possible.extend(reached);
+        possible_states.extend(reached);
     }
 }
 
 /// Formats states like `1, 2 or 4`.
-fn alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> String {
+fn format_alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> String {
     let names = states.iter().map(|&state| key.value(state));
     let mut names: Vec<String> = names.map(Value::to_string).collect();
     match names.pop() {
@@ -291,24 +299,24 @@ fn alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> String {
     }
 }
 
-/// Describes the possible origin of the impossible value that `stuck` observed.
-fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
+/// Describes where the value that `stuck` observed could have come from.
+fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
     let value = call.op.needs()?;
     let failed_setter = window.and_then(|window| {
         let mut failed = key.failed_calls().rev();
         failed.find(|call| {
-            call.op.sets() == Some(value) && window.would_be_ordered_with(&key.calls, *call)
+            call.op.sets() == Some(value) && window.is_linearizable_with(&key.calls, *call)
         })
     });
     if let Some(call) = failed_setter {
         return Some(format!(
             "It would fit if a failed operation had taken effect: {}.",
-            key.name(&call)
+            key.describe_call(&call)
         ));
     }
     let setters = (0..key.calls.len()).filter(|&n| key.calls[n].op.sets() == Some(value));
-    let value = needed(key, stuck);
+    let value = required_value(key, stuck);
     let Some(first) = setters.clone().next().map(|first| &key.calls[first]) else {
         return Some(format!("No operation sets it to {value}."));
     };
@@ -316,39 +324,41 @@ fn origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option
         let invocation = key.history.get(first.invoked)?;
         return Some(format!(
             "It is set only later: at {}, process {} sets it to {value} with {}.",
-            milliseconds(invocation.time),
+            format_millis(invocation.time),
             invocation.process,
             key.describe(first.op),
         ));
     }
-    let ended = setters.filter_map(|n| Some((key.calls[n].returned?, n)));
-    let last = ended.filter(|(returned, _)| *returned < call.invoked).max();
-    last.map(|(_, setter)| last_to_set(key, setter))
+    let completed_setters = setters.filter_map(|n| Some((key.calls[n].returned?, n)));
+    let last = completed_setters
+        .filter(|(returned, _)| *returned < call.invoked)
+        .max();
+    last.map(|(_, setter)| describe_last_setter(key, setter))
 }
 
-/// Returns the fallback for when no window proves the violation by itself. It contains the last
-/// operations that changed the register, the stuck call, and the operations concurrent with that
-/// call.
-fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
+/// Returns a fallback window, which is shown if no window proves the violation by itself. It
+/// contains the last operations that changed the register, the stuck call, and the operations
+/// concurrent with that call.
+fn context_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let returned = key.calls[stuck].returned;
     let invoked = key.calls[stuck].invoked;
-    let mut before: Vec<(usize, usize)> = Vec::new();
+    let mut preceding: Vec<(usize, usize)> = Vec::new();
     let mut indeterminate = Vec::new();
     for (call, other) in key.calls.iter().enumerate() {
         let changes_state = other.op.sets().is_some();
         match other.returned {
-            Some(at) if Some(at) < returned && (at > invoked || changes_state) => {
-                before.push((at, call));
+            Some(time) if Some(time) < returned && (time > invoked || changes_state) => {
+                preceding.push((time, call));
             }
-            at if at != returned && changes_state && Some(other.invoked) < returned => {
+            time if time != returned && changes_state && Some(other.invoked) < returned => {
                 indeterminate.push(call)
             }
             _ => {}
         }
     }
-    before.sort_unstable();
-    let skipped = before.len().saturating_sub(CONTEXT);
-    let mut calls: Vec<usize> = before[skipped..].iter().map(|&(_, call)| call).collect();
+    preceding.sort_unstable();
+    let skipped = preceding.len().saturating_sub(CONTEXT_CALLS);
+    let mut calls: Vec<usize> = preceding[skipped..].iter().map(|&(_, call)| call).collect();
     calls.push(stuck);
     calls.sort_by_key(|&call| key.calls[call].invoked);
     Window {
@@ -360,18 +370,24 @@ fn context(key: &KeyHistory<'_>, stuck: usize) -> Window {
 
 /// Lists the operations that may or may not have taken effect, one per line. If there are many,
 /// equal operations share a line.
-fn indeterminate(key: &KeyHistory<'_>, window: &Window) -> String {
-    let mut kinds: BTreeMap<RegisterOp, Vec<usize>> = BTreeMap::new();
+fn list_indeterminate(key: &KeyHistory<'_>, window: &Window) -> String {
+    let mut calls_by_op: BTreeMap<RegisterOp, Vec<usize>> = BTreeMap::new();
     for &call in &window.indeterminate {
-        kinds.entry(key.calls[call].op).or_default().push(call);
+        calls_by_op
+            .entry(key.calls[call].op)
+            .or_default()
+            .push(call);
     }
     let mut text = String::new();
     let is_listed_individually = window.indeterminate.len() <= MAX_LISTED;
-    for (op, calls) in kinds {
+    for (op, calls) in calls_by_op {
         let name = key.describe(op);
         if is_listed_individually {
             for call in calls {
-                text += &format!("    {name}  {}\n", key.when(&key.calls[call]));
+                text += &format!(
+                    "    {name}  {}\n",
+                    key.format_process_and_time(&key.calls[call])
+                );
             }
         } else {
             text += &format!("    {name}, {} times\n", calls.len());

@@ -1,23 +1,23 @@
 //! Memoization for the search. It stores configurations that are dead ends, so that the search can
 //! skip them and every configuration that they dominate.
 //!
-//! Take two configurations A and B with the same layer, state and placed effects. A **dominates** B
-//! if A has placed all the reads that B has placed, and B has spent at least as many unanswered
-//! calls as A. Every continuation of B is then also a continuation of A.
+//! Consider two configurations A and B with the same layer, the same state and the same placed
+//! writes. A **dominates** B if A has placed all the reads that B has placed, and B has used at
+//! least as many unanswered calls as A. Every continuation of B is then also a continuation of A.
 
 use super::configuration::Configuration;
 use super::model::Symbol;
 use super::problem::Problem;
-use super::tally::Tally;
+use super::tally::ClassCounts;
 use crate::check::numbers::contains;
 
 /// The parts of two configurations that must be equal for one to dominate the other: the layer, the
-/// state and the placed effects.
+/// state and the placed writes.
 type Key = (u32, Symbol, Box<[u32]>);
 
 /// A set of known configurations.
 #[derive(Default)]
-pub(super) struct Memory {
+pub(super) struct DominanceCache {
     stored: foldhash::HashMap<Key, Vec<StoredConfiguration>>,
     comparisons: usize,
 }
@@ -25,45 +25,50 @@ pub(super) struct Memory {
 /// The parts of a configuration that are compared to decide dominance.
 struct StoredConfiguration {
     reads: Box<[u32]>,
-    spent: Tally,
+    spent: ClassCounts,
 }
 
-impl Memory {
-    /// If a known configuration dominates `at`, returns the subset of `at.spent` that suffices for
-    /// this dominance.
-    pub fn find(&mut self, problem: &Problem, at: &Configuration) -> Option<Tally> {
-        let stored = self.stored.get(&key(at))?;
-        for (compared, stored) in (1..).zip(stored) {
-            if contains(&stored.reads, &at.reads)
-                && let Some(part) = covering_subset(problem, &stored.spent, &at.spent)
+impl DominanceCache {
+    /// If a known configuration dominates `config`, returns a subset of `config.spent` that is
+    /// enough for `config` to be dominated.
+    pub fn find_dominating(
+        &mut self,
+        problem: &Problem,
+        config: &Configuration,
+    ) -> Option<ClassCounts> {
+        let stored = self.stored.get(&key(config))?;
+        for (comparison_count, stored) in (1..).zip(stored) {
+            if contains(&stored.reads, &config.reads)
+                && let Some(subset) = covering_subset(problem, &stored.spent, &config.spent)
             {
-                self.comparisons += compared;
-                return Some(part);
+                self.comparisons += comparison_count;
+                return Some(subset);
             }
         }
         self.comparisons += stored.len();
         None
     }
 
-    /// Stores `at` as if it had spent only `spent`, and removes the configurations that it
-    /// dominates.
-    pub fn record_configuration(&mut self, problem: &Problem, at: &Configuration, spent: Tally) {
-        let stored = self.stored.entry(key(at)).or_default();
+    /// Stores `config` as if it had spent only `spent`, and removes the configurations that the new
+    /// entry dominates.
+    pub fn insert(&mut self, problem: &Problem, config: &Configuration, spent: ClassCounts) {
+        let stored = self.stored.entry(key(config)).or_default();
         self.comparisons += stored.len();
         stored.retain(|stored| {
-            !contains(&at.reads, &stored.reads)
+            !contains(&config.reads, &stored.reads)
                 || covering_subset(problem, &spent, &stored.spent).is_none()
         });
-        let reads = at.reads.as_slice().into();
+        let reads = config.reads.as_slice().into();
         stored.push(StoredConfiguration { reads, spent });
     }
 
     /// Returns whether exactly this configuration is currently stored.
-    pub fn contains_exactly(&self, at: &Configuration) -> bool {
-        let same =
-            |stored: &StoredConfiguration| *stored.reads == *at.reads && stored.spent == at.spent;
-        let stored = self.stored.get(&key(at));
-        stored.is_some_and(|stored| stored.iter().any(same))
+    pub fn contains_exactly(&self, config: &Configuration) -> bool {
+        let is_same = |stored: &StoredConfiguration| {
+            *stored.reads == *config.reads && stored.spent == config.spent
+        };
+        let stored = self.stored.get(&key(config));
+        stored.is_some_and(|stored| stored.iter().any(is_same))
     }
 
     /// Returns the number of configuration comparisons so far, which counts against the search
@@ -73,28 +78,37 @@ impl Memory {
     }
 }
 
-fn key(at: &Configuration) -> Key {
-    (at.layer, at.state, at.effects.as_slice().into())
+fn key(config: &Configuration) -> Key {
+    (config.layer, config.state, config.effects.as_slice().into())
 }
 
 /// Returns a subset of `spent` that restricts the search at least as much as `other`, if there is
 /// one. The subset consists of the calls in `other`, or of substitutes that have the same effect in
 /// any state.
-fn covering_subset(problem: &Problem, other: &Tally, spent: &Tally) -> Option<Tally> {
+fn covering_subset(
+    problem: &Problem,
+    other: &ClassCounts,
+    spent: &ClassCounts,
+) -> Option<ClassCounts> {
     // This loop rejects most inputs before anything is allocated.
     for (class, count) in other.iter() {
-        let shortfall = count.saturating_sub(spent.of(class));
-        if shortfall > 0 && spent.of(problem.optional[class as usize].substitute?) < shortfall {
+        let shortfall = count.saturating_sub(spent.get(class));
+        if shortfall > 0
+            && spent.get(problem.optional[class as usize].substitute_write?) < shortfall
+        {
             return None;
         }
     }
-    let mut subset = Tally::default();
+    let mut subset = ClassCounts::default();
     for (class, count) in other.iter() {
-        let shared = count.min(spent.of(class));
+        let shared = count.min(spent.get(class));
         subset.add(class, shared);
         if shared < count {
-            subset.add(problem.optional[class as usize].substitute?, count - shared);
+            subset.add(
+                problem.optional[class as usize].substitute_write?,
+                count - shared,
+            );
         }
     }
-    subset.at_most(spent).then_some(subset)
+    subset.is_subset_of(spent).then_some(subset)
 }

@@ -1,14 +1,15 @@
-//! Linearizability: is there one order of all operations that explains what every client saw?
+//! Checks that the history of a key-value store is linearizable: that a single order of all
+//! operations explains every client's results.
 //!
 //! Each operation must take effect at one instant between its invocation and its completion, and
 //! the resulting sequence must be legal for a register. An operation whose outcome is unknown
 //! (`info`) is called *unanswered*. It may take effect at any time after its invocation, or never.
 //!
-//! [`check`] splits a history by key (`register`) and searches for a legal order for each key
-//! (`search`). Two cases need no search: every value was written only once (`once_written`), or an
-//! operation observed a value that had already been overwritten (`overwritten`). If a key has no
-//! legal order, `window` finds the shortest run of operations that cannot be ordered, and `explain`
-//! describes the violation.
+//! [`check`] splits a history by key (module `register`) and searches for a legal order for each
+//! key (module `search`). No search is needed if every value was written only once (module
+//! `once_written`), or if an operation observed an overwritten value (module `overwritten`). If a
+//! key has no legal order, module `window` finds the shortest sequence of operations that cannot be
+//! ordered, and module `explain` describes the violation.
 
 mod configuration;
 mod drawing;
@@ -31,7 +32,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use self::configuration::ReuseLimit;
-use self::once_written::OnceWritten;
+use self::once_written::UniqueWrites;
 use self::problem::Problem;
 use self::register::KeyHistory;
 use self::search::{Frontier, Outcome, search};
@@ -44,36 +45,36 @@ pub(crate) use self::model::{RegisterOp, Symbol};
 pub(crate) use self::problem::Call;
 pub(crate) use self::register::NIL;
 
-/// The number of configurations that the final search may examine or compare for one key. After
-/// that, the key's verdict is `unknown`. All earlier attempts together use at most the same number.
-/// An ordinary history needs a few configurations per operation. A key with hundreds of unanswered
-/// operations, nearly all of which must have taken effect, can exhaust the budget. That takes
-/// several seconds and about 100 MB.
+/// The maximum number of configurations (search states) that the final search may examine or
+/// compare for one key. If the search exceeds this budget, the key's verdict is `unknown`. All
+/// earlier attempts together use at most the same number. An ordinary history needs a few
+/// configurations per operation. A key with hundreds of unanswered operations, nearly all of which
+/// must have taken effect, can exhaust the budget. Doing so takes several seconds and about 100 MB.
 const BUDGET: usize = 10_000_000;
 
-/// The search budget for a key to which every value was written only once. If the search exceeds
-/// it, the order is derived from the reads instead. This budget is enough for a few hundred
+/// The search budget for a key whose written values are all distinct. If the search exceeds this
+/// budget, the order is derived from the reads instead. This budget is enough for a few hundred
 /// operations. The search is tried first because it gives better explanations: they show operations
 /// that cannot be ordered regardless of the earlier history.
-const SHORT_BUDGET: usize = 2_000;
+const UNIQUE_WRITES_BUDGET: usize = 2_000;
 
-/// Whether a history of a key-value store with `read`, `write` and `cas` is linearizable.
+/// The result of the linearizability check for a key-value store with `read`, `write` and `cas`.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct LinKvAnalysis {
     keys: BTreeMap<Value, KeyAnalysis>,
     /// The error message for the first operation that has no key, if there is such an operation.
-    without_key: Option<String>,
+    missing_key_error: Option<String>,
 }
 
 /// The analysis of one key.
 #[derive(Clone, Debug, PartialEq)]
 struct KeyAnalysis {
     verdict: Verdict,
-    /// The map under `:linearizable`.
+    /// The value of `:linearizable` in the results.
     linearizable: Value,
-    /// Why the verdict is not `valid`, with the operations that prove it.
-    problem: Option<Contradiction>,
+    /// The explanation and its evidence, if the verdict is not `valid`.
+    failure: Option<Contradiction>,
 }
 
 /// The semantics of the registers, and an optional progress callback.
@@ -106,11 +107,11 @@ pub fn check_with(history: &History, options: &Options<'_>) -> LinKvAnalysis {
 
 /// Like [`check_with`], for a history in which every operation has a key.
 pub(crate) fn check_store(history: &History, options: &Options<'_>) -> LinKvAnalysis {
-    check_within(history, BUDGET, options)
+    check_with_budget(history, BUDGET, options)
 }
 
 /// Like [`check_with`], but with a custom budget of configurations per key.
-fn check_within(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
+fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) -> LinKvAnalysis {
     let keys = register::by_key(history, options);
     let keys = keys.into_iter().map(|key| {
         let analysis = check_key(&key, budget);
@@ -121,19 +122,24 @@ fn check_within(history: &History, budget: usize, options: &Options<'_>) -> LinK
     });
     LinKvAnalysis {
         keys: keys.collect(),
-        without_key: register::without_key(history).map(cite_value).next(),
+        missing_key_error: register::operations_without_key(history)
+            .map(describe_missing_key)
+            .next(),
     }
 }
 
-/// Returns `true` if a quick check proves the calls on a register linearizable. `values` is the
-/// number of distinct values. After `false`, call [`check_store`] for the verdict and its
-/// explanation.
+/// Returns `true` if a quick check proves that the calls on a register are linearizable. `values`
+/// is the number of distinct values. If the result is `false`, call [`check_store`] for the verdict
+/// and its explanation.
 pub(crate) fn have_order(calls: &[Call], values: usize) -> bool {
-    match OnceWritten::new(calls, values) {
-        Some(once_written) => once_written.decide().is_ok(),
+    match UniqueWrites::new(calls, values) {
+        Some(unique_writes) => unique_writes.linearize().is_ok(),
         None => {
             let problem = Problem::new(calls);
-            matches!(search(&problem, [NIL], BUDGET / 50), Outcome::Ordered(_))
+            matches!(
+                search(&problem, [NIL], BUDGET / 50),
+                Outcome::Linearizable(_)
+            )
         }
     }
 }
@@ -142,74 +148,78 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     if let Some(operation) = key.unsupported {
         return report::not_a_register(key, operation);
     }
-    let decide_from_reads = |once_written: &OnceWritten<'_>| match once_written.decide() {
-        Ok(order) => report::ordered(key, Some(&order)),
-        Err(violation) => report::unordered(key, explain::violation(key, violation)),
+    let decide_from_reads = |unique_writes: &UniqueWrites<'_>| match unique_writes.linearize() {
+        Ok(order) => report::linearizable(key, Some(&order)),
+        Err(violation) => report::not_linearizable(key, explain::explain_violation(key, violation)),
     };
-    let once_written = OnceWritten::new(&key.calls, key.symbols.values.len());
-    let first_budget = match &once_written {
-        Some(once_written) if key.calls.len() > SHORT_BUDGET => {
-            return decide_from_reads(once_written);
+    let unique_writes = UniqueWrites::new(&key.calls, key.symbols.values.len());
+    let first_budget = match &unique_writes {
+        Some(unique_writes) if key.calls.len() > UNIQUE_WRITES_BUDGET => {
+            return decide_from_reads(unique_writes);
         }
-        Some(_) => SHORT_BUDGET.min(budget),
+        Some(_) => UNIQUE_WRITES_BUDGET.min(budget),
         None => budget / 50,
     };
     let problem = Problem::new(&key.calls);
     let mut outcome = search(&problem, [NIL], first_budget);
     if outcome == Outcome::Undecided {
-        if let Some(once_written) = &once_written {
-            return decide_from_reads(once_written);
+        if let Some(unique_writes) = &unique_writes {
+            return decide_from_reads(unique_writes);
         }
         if let Some(overwritten) = overwritten::find(&key.calls) {
-            return report::unordered(key, explain::overwritten(key, overwritten));
+            return report::not_linearizable(key, explain::explain_overwritten(key, overwritten));
         }
-        outcome = decide(&problem, budget);
+        outcome = decide_with_full_budget(&problem, budget);
     }
     match outcome {
-        Outcome::Ordered(steps) => {
-            let order = steps.map(|steps| problem.calls_of(&steps));
-            report::ordered(key, order.as_deref())
+        Outcome::Linearizable(steps) => {
+            let order = steps.map(|steps| problem.call_indices(&steps));
+            report::linearizable(key, order.as_deref())
         }
-        Outcome::Stuck(Frontier { layer, states }) => {
+        Outcome::NotLinearizable(Frontier { layer, states }) => {
             let stuck = problem.required[layer as usize].call;
-            report::unordered(key, explain::stuck(key, stuck, states, layer as usize))
+            report::not_linearizable(
+                key,
+                explain::explain_stuck(key, stuck, states, layer as usize),
+            )
         }
         Outcome::Undecided => report::undecided(key, budget),
     }
 }
 
-/// Decides a history that the short search left undecided. Tries the following methods, cheapest
-/// first, each with a share of the budget:
+/// Checks a history for which the initial, low-budget search was inconclusive. A *sweep* is a
+/// breadth-first search. Tries the following methods, cheapest first, each with a share of the
+/// budget:
 ///
 /// 1. A sweep that lets unanswered operations take effect any number of times. Most
 ///    non-linearizable histories fail even this relaxed check.
-/// 2. A sweep that lets each unanswered operation take effect at most once. It either ends quickly
-///    or has too many choices.
-/// 3. One sweep per state, which limits only the operations that set that state. It detects that a
-///    state was set more often than there are operations that set it.
+/// 2. A sweep that lets each unanswered operation take effect at most once. This sweep either
+///    finishes quickly or has too many choices to finish at all.
+/// 3. One sweep per state, which limits only the operations that set that state. This sweep detects
+///    a history that needs more writes of a value than it contains.
 /// 4. A long search that memoizes its dead ends.
-fn decide(problem: &Problem, budget: usize) -> Outcome {
+fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
     let states = problem.optional_states();
-    let share = budget / 4 / states.len().max(1);
+    let per_state_budget = budget / 4 / states.len().max(1);
     let reuse_limits = [
         (ReuseLimit::Unlimited, budget / 2),
         (ReuseLimit::Once, budget / 10),
     ];
     let reuse_limits = reuse_limits.into_iter();
     for (reuse_limit, budget) in
-        reuse_limits.chain(states.map(|state| (ReuseLimit::SharedFor(state), share)))
+        reuse_limits.chain(states.map(|state| (ReuseLimit::SharedFor(state), per_state_budget)))
     {
         match sweep(problem, reuse_limit, budget) {
             Outcome::Undecided => {}
             // This result is inconclusive, because a relaxed sweep may use a call more than once.
-            Outcome::Ordered(_) if reuse_limit != ReuseLimit::Once => {}
-            decided => return decided,
+            Outcome::Linearizable(_) if reuse_limit != ReuseLimit::Once => {}
+            outcome => return outcome,
         }
     }
     search(problem, [NIL], budget)
 }
 
-fn cite_value(operation: &Operation) -> String {
+fn describe_missing_key(operation: &Operation) -> String {
     format!(
         "the value of an operation must be [key value], not {}: {} was not checked",
         operation.value,
@@ -229,8 +239,8 @@ impl LinKvAnalysis {
 impl Analysis for LinKvAnalysis {
     fn verdict(&self) -> Verdict {
         let keys = self.keys.values().map(|key| key.verdict);
-        let without_key = self.without_key.iter().map(|_| Verdict::Unknown);
-        keys.chain(without_key).max().unwrap_or_default()
+        let missing_key_error = self.missing_key_error.iter().map(|_| Verdict::Unknown);
+        keys.chain(missing_key_error).max().unwrap_or_default()
     }
 
     fn proves_anomaly(&self) -> bool {
@@ -261,14 +271,14 @@ impl Analysis for LinKvAnalysis {
     fn contradictions(&self) -> Vec<Contradiction> {
         let keys = self.keys.values();
         let invalid = keys.filter(|key| key.verdict == Verdict::Invalid);
-        invalid.filter_map(|key| key.problem.clone()).collect()
+        invalid.filter_map(|key| key.failure.clone()).collect()
     }
 
     fn explanation(&self) -> Option<String> {
         let keys = self.keys.values();
         let texts: Vec<&str> = keys
-            .filter_map(|key| Some(&*key.problem.as_ref()?.text))
-            .chain(self.without_key.as_deref())
+            .filter_map(|key| Some(&*key.failure.as_ref()?.text))
+            .chain(self.missing_key_error.as_deref())
             .collect();
         (!texts.is_empty()).then(|| texts.join("\n"))
     }

@@ -16,8 +16,8 @@ pub enum RegisterOp {
 
 impl RegisterOp {
     /// Returns the value that the register must hold before the operation, or `None` if any value
-    /// will do. The search uses it to work backward from a stuck operation to the unanswered
-    /// operations that could enable it.
+    /// is acceptable. If an operation is illegal in the current state, the search uses this value
+    /// to find the unanswered operations that could make it legal.
     pub fn needs(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
@@ -29,7 +29,8 @@ impl RegisterOp {
     pub fn sets(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(_) => None,
-            // A compare-and-set to the same value changes nothing, so it is placed like a read.
+            // A compare-and-set to the same value changes nothing, so the search treats it like a
+            // read.
             RegisterOp::Cas(from, to) => (from != to).then_some(to),
             RegisterOp::Write(value) => Some(value),
         }

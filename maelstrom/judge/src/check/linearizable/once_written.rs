@@ -1,12 +1,12 @@
-//! A fast check for registers to which every value is written at most once. The reads then
-//! determine the order of the writes, so no search is needed.
+//! A fast check for registers whose written values are all distinct. The reads then determine the
+//! order of the writes, so no search is needed.
 //!
-//! In any linearization, the call that sets a value and all reads of that value are contiguous. So
-//! are the calls on a chain of values that are linked by compare-and-set. Such a group of calls is
-//! a *block*. Block A must precede block B if some call in A returned before some call in B was
-//! invoked. A linearization exists if and only if no two blocks must each precede the other. See
-//! Gibbons and Korach, "Testing Shared Memories", 1997, whose clusters are blocks without
-//! compare-and-set. The check costs one sort.
+//! In any linearization, the call that sets a value and all reads of that value are contiguous. If
+//! compare-and-set operations link several values into a chain, the calls on all those values are
+//! contiguous too. Such a group of calls is a *block*. Block A must precede block B if some call in
+//! A returned before some call in B was invoked. A linearization exists if and only if no two
+//! blocks must each precede the other. See Gibbons and Korach, "Testing Shared Memories", 1997.
+//! Blocks extend that paper's clusters to compare-and-set. The check costs one sort.
 //!
 //! An unanswered call took effect if another call needs its value. Otherwise it can be ignored.
 
@@ -19,8 +19,8 @@ use super::problem::Call;
 use super::register::NIL;
 use prefix::Prefix;
 
-/// The calls on a register to which every value is written at most once.
-pub(super) struct OnceWritten<'a> {
+/// The calls on a register whose written values are all distinct.
+pub(super) struct UniqueWrites<'a> {
     calls: &'a [Call],
     /// The call that sets each value.
     setters: Vec<Option<usize>>,
@@ -30,7 +30,7 @@ pub(super) struct OnceWritten<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Precedes(pub usize, pub usize);
 
-/// Why calls cannot be ordered.
+/// The reason why calls cannot be ordered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reason {
     /// The call needs a value, but no call that sets the value had been invoked.
@@ -40,7 +40,7 @@ pub(super) enum Reason {
     /// The calls form a cycle: each needs the value that another one sets.
     Cycle,
     /// The values require the second call to come first, which contradicts the real-time order.
-    TooEarly(Precedes),
+    OrderInverted(Precedes),
     /// Two blocks must each precede the other.
     Interleaved([Precedes; 2]),
 }
@@ -49,10 +49,10 @@ pub(super) enum Reason {
 #[derive(Clone, Debug)]
 pub(super) struct Conflict {
     pub reason: Reason,
-    /// The calls in the order of their invocations.
+    /// The calls, in invocation order.
     pub calls: Vec<usize>,
     /// The return time and the index of the call that returned last.
-    last: (usize, usize),
+    last_return: (usize, usize),
 }
 
 /// The first call that cannot be linearized, with the evidence.
@@ -68,7 +68,7 @@ pub(super) struct Violation {
 /// 0 is free for the initial value.
 #[derive(Clone, Copy, Debug)]
 struct Block {
-    /// The first value, which is either set by a write or the initial value.
+    /// The first value, which is either the initial value or was set by a write.
     first: Symbol,
     /// The last value.
     last: Symbol,
@@ -78,35 +78,35 @@ struct Block {
     invoked: (usize, Option<usize>),
 }
 
-impl<'a> OnceWritten<'a> {
-    /// Indexes the calls on a register that has `values` distinct values. Returns `None` if some
+impl<'a> UniqueWrites<'a> {
+    /// Indexes the calls on a register that has `value_count` distinct values. Returns `None` if some
     /// value may have been set twice.
-    pub fn new(calls: &'a [Call], values: usize) -> Option<OnceWritten<'a>> {
-        let mut setters = vec![None; values];
-        for (number, call) in calls.iter().enumerate() {
+    pub fn new(calls: &'a [Call], value_count: usize) -> Option<UniqueWrites<'a>> {
+        let mut setters = vec![None; value_count];
+        for (index, call) in calls.iter().enumerate() {
             if let Some(value) = call.op.sets()
-                && (value == NIL || setters[value as usize].replace(number).is_some())
+                && (value == NIL || setters[value as usize].replace(index).is_some())
             {
                 return None;
             }
         }
-        Some(OnceWritten { calls, setters })
+        Some(UniqueWrites { calls, setters })
     }
 
     /// Returns a linearization of the calls that took effect, or the first call that cannot be
     /// linearized.
-    pub fn decide(&self) -> Result<Vec<usize>, Violation> {
+    pub fn linearize(&self) -> Result<Vec<usize>, Violation> {
         let mut conflict = match self.blocks_until(usize::MAX) {
-            Ok((prefix, blocks)) => return Ok(prefix.order(blocks)),
+            Ok((prefix, blocks)) => return Ok(prefix.linearization(blocks)),
             Err(conflict) => conflict,
         };
-        // A conflict proves that the history is not linearizable once the conflict's last call has
-        // returned. Usually the prefix just before that return is linearizable, so the last call is
-        // the first violation. Otherwise, continue with the earlier conflict, and bisect the
-        // remaining time range to bound the number of attempts.
+        // Once the last call of a conflict has returned, the history is not linearizable. Usually
+        // the prefix just before that return is linearizable, so the last call is the first
+        // violation. Otherwise, continue with the earlier conflict, and bisect the remaining time
+        // range to bound the number of attempts.
         let mut linearizable_until = 0;
         loop {
-            let (returned, call) = conflict.last;
+            let (returned, call) = conflict.last_return;
             match self.blocks_until(returned) {
                 Ok((_, blocks)) => {
                     return Err(Violation {
@@ -117,7 +117,7 @@ impl<'a> OnceWritten<'a> {
                 }
                 Err(earlier) => conflict = earlier,
             }
-            let middle = usize::midpoint(linearizable_until, conflict.last.0);
+            let middle = usize::midpoint(linearizable_until, conflict.last_return.0);
             match self.blocks_until(middle) {
                 Ok(_) => linearizable_until = middle,
                 Err(earlier) => conflict = earlier,
@@ -132,14 +132,14 @@ impl<'a> OnceWritten<'a> {
         let mut blocks = prefix.blocks()?;
         blocks.sort_unstable_by_key(|block| block.returned.0);
         match find_interleaved(&blocks) {
-            Some([first, second]) => Err(prefix.interleaved(first, second)),
+            Some([first, second]) => Err(prefix.interleaving_conflict(first, second)),
             None => Ok((prefix, blocks)),
         }
     }
 }
 
 /// Returns, for each prefix of `blocks`, the two blocks with the latest invocations, latest first.
-fn latest(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
+fn latest_invoked_blocks(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     let invoked = |block: Option<usize>| block.map(|block| blocks[block].invoked.0);
     let mut latest = vec![[None; 2]];
     for block in (0..blocks.len()).map(Some) {
@@ -155,28 +155,29 @@ fn latest(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
 
 /// Finds two blocks that must each precede the other. `blocks` must be sorted by earliest return.
 fn find_interleaved(blocks: &[Block]) -> Option<[Block; 2]> {
-    let latest = latest(blocks);
-    (0..blocks.len()).find_map(|number| {
-        let block = blocks[number];
-        let before = blocks.partition_point(|other| other.returned.0 < block.invoked.0);
-        let mut others = latest[before].into_iter().flatten();
-        let other = blocks[others.find(|&other| other != number)?];
+    let latest = latest_invoked_blocks(blocks);
+    (0..blocks.len()).find_map(|index| {
+        let block = blocks[index];
+        let predecessor_count = blocks.partition_point(|other| other.returned.0 < block.invoked.0);
+        let mut others = latest[predecessor_count].into_iter().flatten();
+        let other = blocks[others.find(|&other| other != index)?];
         (block.returned.0 < other.invoked.0).then_some([other, block])
     })
 }
 
 /// Returns the values that the register can hold after some linearization of all blocks.
 fn last_values(blocks: &[Block]) -> BTreeSet<Symbol> {
-    let latest = latest(blocks)[blocks.len()];
-    let may_be_last = |&number: &usize| {
+    let latest = latest_invoked_blocks(blocks)[blocks.len()];
+    let may_be_last = |&index: &usize| {
         let mut others = latest.into_iter().flatten();
-        let other = others.find(|&other| other != number);
-        other.is_none_or(|other| blocks[number].returned.0 > blocks[other].invoked.0)
+        let other = others.find(|&other| other != index);
+        other.is_none_or(|other| blocks[index].returned.0 > blocks[other].invoked.0)
     };
     let last = (0..blocks.len()).filter(may_be_last);
-    let values: BTreeSet<Symbol> = last.map(|number| blocks[number].last).collect();
-    match values.is_empty() {
-        true => BTreeSet::from([NIL]),
-        false => values,
+    let values: BTreeSet<Symbol> = last.map(|index| blocks[index].last).collect();
+    if values.is_empty() {
+        BTreeSet::from([NIL])
+    } else {
+        values
     }
 }

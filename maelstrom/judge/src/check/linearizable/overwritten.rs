@@ -1,7 +1,8 @@
 //! A fast check for stale reads: calls that observed a value that had already been overwritten.
 //!
-//! A call cannot be linearized if every write of the value that it needs was followed by a write of
-//! another value that completed before the call began. The check costs one sort, regardless of
+//! Suppose that a call observed value *v*. The call cannot be linearized if every write of *v* was
+//! followed by a write of another value, and that later write completed before the call began. A
+//! *setter* is a write or a successful compare-and-set. The check costs one sort, regardless of
 //! concurrency.
 
 use std::collections::BTreeMap;
@@ -10,48 +11,52 @@ use super::model::Symbol;
 use super::problem::Call;
 use super::register::NIL;
 
-/// A call that needs an overwritten value.
+/// A call that observed an overwritten value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Overwritten {
     pub call: usize,
-    /// The last call to return among those that set the value, or `None` for the initial value.
+    /// The setter of the value with the latest return time, or `None` for the initial value.
     pub setter: Option<usize>,
     /// A call that set another value after `setter`, and returned before `call` began.
-    pub by: usize,
+    pub overwriter: usize,
 }
 
-/// Returns the first call, in invocation order, that needs an overwritten value.
+/// Returns the first call, in invocation order, that observed an overwritten value.
 pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     let setters = Setters::new(calls);
     let mut readers: Vec<(usize, Symbol)> = Vec::new();
     let mut writes: Vec<(usize, usize, Symbol)> = Vec::new();
-    for (number, call) in calls.iter().enumerate() {
+    for (index, call) in calls.iter().enumerate() {
         if let (Some(value), Some(_)) = (call.op.needs(), call.returned) {
-            readers.push((number, value));
+            readers.push((index, value));
         }
         if let (Some(value), Some(returned)) = (call.op.sets(), call.returned) {
-            writes.push((returned, number, value));
+            writes.push((returned, index, value));
         }
     }
-    readers.sort_unstable_by_key(|(number, _)| calls[*number].invoked);
+    readers.sort_unstable_by_key(|(index, _)| calls[*index].invoked);
     writes.sort_unstable();
     let mut writes = writes.into_iter().peekable();
-    let mut latest = Latest::default();
-    for (number, value) in readers {
-        let invoked = calls[number].invoked;
+    let mut latest = LatestWrites::default();
+    for (index, value) in readers {
+        let invoked = calls[index].invoked;
         while let Some((_, setter, value)) = writes.next_if(|(returned, ..)| *returned < invoked) {
             latest.add(calls[setter].invoked, setter, value);
         }
-        let Some((overwrite_invoked, by)) = latest.other_than(value) else {
+        let Some((overwrite_invoked, overwriter)) = latest.latest_other_than(value) else {
             continue;
         };
-        let Some(last_setter) = setters.last(value, calls[number].returned) else {
+        let Some(last_setter) = setters.last_setter(value, calls[index].returned) else {
             continue;
         };
         if Some(overwrite_invoked) > last_setter.returned {
             let setter = last_setter.call;
-            let call = number;
-            return Some(Overwritten { call, setter, by });
+            let call = index;
+            return Some(Overwritten {
+                call,
+                setter,
+                overwriter,
+            });
         }
     }
     None
@@ -72,21 +77,21 @@ struct Setter {
 impl Setters {
     fn new(calls: &[Call]) -> Setters {
         let mut order: Vec<usize> = (0..calls.len()).collect();
-        order.sort_unstable_by_key(|&number| calls[number].invoked);
+        order.sort_unstable_by_key(|&index| calls[index].invoked);
         let initial = Setter {
             returned: None,
             call: None,
         };
         let mut setters = BTreeMap::from([(NIL, vec![(0, initial)])]);
-        for number in order {
-            let call = &calls[number];
+        for index in order {
+            let call = &calls[index];
             let Some(value) = call.op.sets() else {
                 continue;
             };
             let entries: &mut Vec<(usize, Setter)> = setters.entry(value).or_default();
             let setter = Setter {
                 returned: Some(call.returned.unwrap_or(usize::MAX)),
-                call: Some(number),
+                call: Some(index),
             };
             let previous = entries.last().map(|(_, previous)| *previous);
             let last = previous.filter(|previous| previous.returned > setter.returned);
@@ -96,24 +101,24 @@ impl Setters {
     }
 
     /// Returns the setter of `value` that returned last, among the calls invoked before the time
-    /// `before`.
-    fn last(&self, value: Symbol, before: Option<usize>) -> Option<Setter> {
+    /// `deadline`.
+    fn last_setter(&self, value: Symbol, deadline: Option<usize>) -> Option<Setter> {
         let entries = self.0.get(&value)?;
-        let count = entries.partition_point(|(invoked, _)| Some(*invoked) < before);
+        let count = entries.partition_point(|(invoked, _)| Some(*invoked) < deadline);
         Some(entries[count.checked_sub(1)?].1)
     }
 }
 
 /// The most recently invoked setter, and the most recently invoked setter of a different value.
 #[derive(Default)]
-struct Latest([Option<(usize, usize, Symbol)>; 2]);
+struct LatestWrites([Option<(usize, usize, Symbol)>; 2]);
 
-impl Latest {
+impl LatestWrites {
     fn add(&mut self, invoked: usize, call: usize, value: Symbol) {
         let new = Some((invoked, call, value));
         let [first, second] = self.0;
-        let sets_the_same = first.is_some_and(|(.., other)| other == value);
-        self.0 = match (new > first, sets_the_same) {
+        let has_same_value = first.is_some_and(|(.., other)| other == value);
+        self.0 = match (new > first, has_same_value) {
             (true, true) => [new, second],
             (true, false) => [new, first],
             (false, true) => [first, second],
@@ -123,7 +128,7 @@ impl Latest {
 
     /// Returns the invocation time and index of the latest call that set a value other than
     /// `value`.
-    fn other_than(&self, value: Symbol) -> Option<(usize, usize)> {
+    fn latest_other_than(&self, value: Symbol) -> Option<(usize, usize)> {
         let mut others = self.0.into_iter().flatten();
         let (invoked, call, _) = others.find(|(.., other)| *other != value)?;
         Some((invoked, call))
@@ -147,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn read_of_overwritten_value_is_found() {
+    fn stale_read_is_detected() {
         let mut calls = vec![
             call(RegisterOp::Write(1), 0, 1),
             call(RegisterOp::Write(2), 2, 3),
@@ -156,7 +161,7 @@ mod tests {
         let expected = Overwritten {
             call: 2,
             setter: Some(0),
-            by: 1,
+            overwriter: 1,
         };
         assert_eq!(find(&calls), Some(expected));
         // The read may have observed a concurrent write of 1.
@@ -170,24 +175,24 @@ mod tests {
         /// Compares `find` with a brute-force implementation of the definition.
         #[test]
         fn find_agrees_with_brute_force(samples in prop::collection::vec((0..4u32, 0..3u32, 0..20usize, 1..8usize, any::<bool>()), 1..9)) {
-            let calls: Vec<_> = samples.iter().enumerate().map(|(number, &(kind, value, begin, length, returns))| {
+            let calls: Vec<_> = samples.iter().enumerate().map(|(index, &(kind, value, start, length, does_return))| {
                 let op = match kind {
                     0 | 1 => RegisterOp::Read(value + 1),
                     2 => RegisterOp::Write(value + 1),
                     _ => RegisterOp::Cas(value + 1, (value + 1) % 3 + 1),
                 };
                 // No two events have the same time.
-                let returned = returns.then_some(20 * (begin + length) + 10 + number);
-                Call { op, invoked: 20 * begin + number, returned }
+                let returned = does_return.then_some(20 * (start + length) + 10 + index);
+                Call { op, invoked: 20 * start + index, returned }
             }).collect();
             let sets = |call: &Call, value| call.op.sets() == Some(value);
             let is_stale = |call: &Call| {
                 let (Some(value), Some(returned)) = (call.op.needs(), call.returned) else { return false };
                 let mut setters = calls.iter().filter(|other| sets(other, value) && other.invoked < returned).peekable();
                 setters.peek().is_some() && setters.all(|setter| calls.iter().any(|other| {
-                    other.op.sets().is_some_and(|set| set != value)
-                        && setter.returned.is_some_and(|at| at < other.invoked)
-                        && other.returned.is_some_and(|at| at < call.invoked)
+                    other.op.sets().is_some_and(|written| written != value)
+                        && setter.returned.is_some_and(|time| time < other.invoked)
+                        && other.returned.is_some_and(|time| time < call.invoked)
                 }))
             };
             prop_assert_eq!(find(&calls).is_some(), calls.iter().any(is_stale));

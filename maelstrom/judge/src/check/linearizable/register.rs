@@ -1,7 +1,7 @@
 //! Splits a history by key, and converts each key's operations into calls on a register.
 
 use super::Options;
-use super::drawing::milliseconds;
+use super::drawing::format_millis;
 use super::model::{RegisterOp, Symbol};
 use super::problem::Call;
 use crate::check::numbers::Interner;
@@ -29,18 +29,18 @@ pub(super) struct KeyHistory<'a> {
 }
 
 /// Splits a history by key. The whole history is linearizable if and only if each key's history is
-/// (locality: Herlihy and Wing 1990). Entries whose value is not a `[key argument]` pair are
-/// ignored.
+/// (the locality property of Herlihy and Wing, 1990). Entries whose value is not a `[key argument]`
+/// pair are ignored.
 pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<KeyHistory<'a>> {
-    let mut numbers = Interner::default();
+    let mut key_indices = Interner::default();
     let mut keys: Vec<KeyHistory<'_>> = Vec::new();
     for (invocation, completion) in history.pairs() {
         if let Some((key, _)) = key_and_argument(&invocation.value) {
-            let number = numbers.of(key);
-            if number == keys.len() {
+            let index = key_indices.intern(key);
+            if index == keys.len() {
                 keys.push(KeyHistory::new(history, key, options));
             }
-            keys[number].add(invocation, completion);
+            keys[index].add(invocation, completion);
         }
     }
     keys.sort_by_key(|key| key.key);
@@ -48,7 +48,7 @@ pub(super) fn by_key<'a>(history: &'a History, options: &'a Options<'_>) -> Vec<
 }
 
 /// Returns the register operations whose value has no key.
-pub(super) fn without_key(history: &History) -> impl Iterator<Item = &Operation> {
+pub(super) fn operations_without_key(history: &History) -> impl Iterator<Item = &Operation> {
     let invocations = history.clients().filter(|op| op.kind == Kind::Invoke);
     invocations.filter(|op| {
         matches!(&*op.f, "read" | "write" | "cas") && key_and_argument(&op.value).is_none()
@@ -66,7 +66,7 @@ pub(super) fn key_and_argument(value: &Value) -> Option<(&Value, &Value)> {
 impl<'a> KeyHistory<'a> {
     fn new(history: &'a History, key: &'a Value, options: &'a Options<'_>) -> KeyHistory<'a> {
         let mut symbols = Interner::default();
-        symbols.of(&options.initial);
+        symbols.intern(&options.initial);
         KeyHistory {
             history,
             key,
@@ -80,36 +80,37 @@ impl<'a> KeyHistory<'a> {
 
     fn add(&mut self, invocation: &'a Operation, completion: Option<&'a Operation>) {
         self.operations.push((invocation, completion));
-        // Failed operations did not happen. Unanswered reads do not constrain the register. Neither
-        // do reads of nil, unless `nil_is_a_value` is set.
-        let answer = match completion.map(|op| op.kind) {
+        // Failed operations had no effect. Unanswered reads do not constrain the register, and
+        // neither do reads of `nil`, unless `nil_is_a_value` is set.
+        let response = match completion.map(|op| op.kind) {
             Some(Kind::Fail) => return,
             Some(Kind::Ok) => completion,
             _ => None,
         };
-        let value = &answer.unwrap_or(invocation).value;
+        let value = &response.unwrap_or(invocation).value;
         let argument = key_and_argument(value).map(|(_, argument)| argument);
         let op = match (&*invocation.f, argument) {
-            ("read", Some(_)) if answer.is_none() => return,
+            ("read", Some(_)) if response.is_none() => return,
             ("read", Some(Value::Nil)) if !self.nil_is_a_value => return,
-            ("read", Some(value)) => Some(RegisterOp::Read(self.symbol(value))),
-            ("write", Some(value)) => Some(RegisterOp::Write(self.symbol(value))),
-            ("cas", Some(pair)) => key_and_argument(pair)
-                .map(|(from, to)| RegisterOp::Cas(self.symbol(from), self.symbol(to))),
+            ("read", Some(value)) => Some(RegisterOp::Read(self.intern_symbol(value))),
+            ("write", Some(value)) => Some(RegisterOp::Write(self.intern_symbol(value))),
+            ("cas", Some(pair)) => key_and_argument(pair).map(|(from, to)| {
+                RegisterOp::Cas(self.intern_symbol(from), self.intern_symbol(to))
+            }),
             _ => None,
         };
         match op {
             Some(op) => self.calls.push(Call {
                 op,
                 invoked: invocation.index,
-                returned: answer.map(|op| op.index),
+                returned: response.map(|op| op.index),
             }),
             None => _ = self.unsupported.get_or_insert(invocation),
         }
     }
 
-    fn symbol(&mut self, value: &'a Value) -> Symbol {
-        self.symbols.of(value) as Symbol
+    fn intern_symbol(&mut self, value: &'a Value) -> Symbol {
+        self.symbols.intern(value) as Symbol
     }
 
     /// Returns the value that a symbol stands for.
@@ -117,8 +118,8 @@ impl<'a> KeyHistory<'a> {
         self.symbols.values[symbol as usize]
     }
 
-    /// Returns the failed operations as if they were calls that took effect. Skips operations with
-    /// a value that appears in no call.
+    /// Returns the failed operations as if they were calls that took effect. Skips an operation if
+    /// its value does not appear in `calls`.
     pub fn failed_calls(&self) -> impl DoubleEndedIterator<Item = Call> {
         let symbol = |value: &Value| Some(self.symbols.get(value)? as Symbol);
         self.operations
@@ -139,14 +140,14 @@ impl<'a> KeyHistory<'a> {
             })
     }
 
-    /// Returns the last operation that completed `ok` before the history index `moment`.
-    pub fn previous_ok(&self, moment: usize) -> Option<&Operation> {
+    /// Returns the last operation that completed `ok` before the history index `end_index`.
+    pub fn previous_ok(&self, end_index: usize) -> Option<&Operation> {
         let completions = self
             .operations
             .iter()
             .filter_map(|(_, completion)| *completion);
         completions
-            .filter(|op| op.kind == Kind::Ok && op.index < moment)
+            .filter(|op| op.kind == Kind::Ok && op.index < end_index)
             .max_by_key(|op| op.index)
     }
 
@@ -160,7 +161,7 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Formats a call's process and time interval, such as `process 3, 12.100–12.900 ms`.
-    pub fn when(&self, call: &Call) -> String {
+    pub fn format_process_and_time(&self, call: &Call) -> String {
         let operation = |index| self.history.get(index);
         let invocation = operation(call.invoked).expect("a call's times are history indices");
         let (process, invoked_at) = (invocation.process, invocation.time);
@@ -178,17 +179,21 @@ impl<'a> KeyHistory<'a> {
             Some(completion) => format!(
                 "process {process}, {:.3}–{}",
                 invoked_at.as_secs_f64() * 1e3,
-                milliseconds(completion.time)
+                format_millis(completion.time)
             ),
             None => format!(
                 "process {process}, {}, unanswered",
-                milliseconds(invoked_at)
+                format_millis(invoked_at)
             ),
         }
     }
 
     /// Formats a call with its process and time interval.
-    pub fn name(&self, call: &Call) -> String {
-        format!("{} ({})", self.describe(call.op), self.when(call))
+    pub fn describe_call(&self, call: &Call) -> String {
+        format!(
+            "{} ({})",
+            self.describe(call.op),
+            self.format_process_and_time(call)
+        )
     }
 }

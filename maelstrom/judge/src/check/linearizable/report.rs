@@ -1,4 +1,5 @@
-//! Builds the results map of one key, with the same field names as Knossos.
+//! Builds the results map of one key, with the same field names as Knossos, Jepsen's
+//! linearizability checker.
 
 use super::KeyAnalysis;
 use super::explain::Explanation;
@@ -9,10 +10,10 @@ use crate::edn::Value;
 use crate::history::Operation;
 
 /// The maximum number of configurations or paths in a results map.
-const EXAMPLES: usize = 10;
+const MAX_EXAMPLES: usize = 10;
 
 /// Reports a linearizable key. `order` is the linearization, if it is known.
-pub(super) fn ordered(key: &KeyHistory<'_>, order: Option<&[usize]>) -> KeyAnalysis {
+pub(super) fn linearizable(key: &KeyHistory<'_>, order: Option<&[usize]>) -> KeyAnalysis {
     let configs = order.map(|order| final_configuration(key, order));
     let linearizable = Value::map([
         ("valid?", Value::Bool(true)),
@@ -22,7 +23,7 @@ pub(super) fn ordered(key: &KeyHistory<'_>, order: Option<&[usize]>) -> KeyAnaly
     KeyAnalysis {
         verdict: Verdict::Valid,
         linearizable,
-        problem: None,
+        failure: None,
     }
 }
 
@@ -38,27 +39,27 @@ fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
     order.iter().for_each(|&call| used[call] = true);
     let unused = key.calls.iter().zip(used);
     let unused = unused.filter(|(call, used)| call.returned.is_none() && !used);
-    let pending = unused.filter_map(|(call, _)| operation(key, call.invoked));
-    let last = returns.find_map(|returned| operation(key, returned?));
-    configuration(key, state, last, pending.collect())
+    let pending = unused.filter_map(|(call, _)| operation_edn(key, call.invoked));
+    let last = returns.find_map(|returned| operation_edn(key, returned?));
+    configuration_edn(key, state, last, pending.collect())
 }
 
 /// Returns a configuration in Knossos's format.
-fn configuration(
+fn configuration_edn(
     key: &KeyHistory<'_>,
     state: Symbol,
     last: Option<Value>,
     pending: Vec<Value>,
 ) -> Value {
     Value::map([
-        ("model", register(key, state)),
+        ("model", register_edn(key, state)),
         ("last-op", last.into()),
         ("pending", Value::vector(pending)),
     ])
 }
 
 /// Reports a key that is not linearizable.
-pub(super) fn unordered(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAnalysis {
+pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAnalysis {
     let Explanation {
         text,
         calls,
@@ -69,28 +70,29 @@ pub(super) fn unordered(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAn
     let returned = call
         .returned
         .expect("only a call that returned can be stuck");
-    let completion = operation(key, returned);
+    let completion = operation_edn(key, returned);
     let previous = key.previous_ok(returned);
-    let previous = previous.and_then(|op| operation(key, op.index));
-    let pending = key
-        .calls
-        .iter()
-        .filter(|other| other.invoked < returned && other.returned.is_none_or(|at| at >= returned));
+    let previous = previous.and_then(|op| operation_edn(key, op.index));
+    let pending = key.calls.iter().filter(|other| {
+        other.invoked < returned && other.returned.is_none_or(|time| time >= returned)
+    });
     let pending: Vec<Value> = pending
-        .filter_map(|call| operation(key, call.invoked))
+        .filter_map(|call| operation_edn(key, call.invoked))
         .collect();
-    let examples = || states.iter().take(EXAMPLES);
+    let examples = || states.iter().take(MAX_EXAMPLES);
     let configs =
-        examples().map(|&state| configuration(key, state, previous.clone(), pending.clone()));
+        examples().map(|&state| configuration_edn(key, state, previous.clone(), pending.clone()));
     let step = |op: Value, model: Value| Value::map([("op", op), ("model", model)]);
     let paths = examples().map(|&state| {
         let current_value = key.value(state);
         let description = key.describe(call.op);
         let message = format!("can't {description} when the register is {current_value}");
-        let before = previous.clone().map(|op| step(op, register(key, state)));
-        let illegal_step = record("Inconsistent", "msg", message.into());
+        let previous_step = previous
+            .clone()
+            .map(|op| step(op, register_edn(key, state)));
+        let illegal_step = knossos_record("Inconsistent", "msg", message.into());
         let illegal_step = step(completion.clone().into(), illegal_step);
-        Value::vector(before.into_iter().chain([illegal_step]))
+        Value::vector(previous_step.into_iter().chain([illegal_step]))
     });
     let linearizable = Value::map([
         ("valid?", Value::Bool(false)),
@@ -101,15 +103,15 @@ pub(super) fn unordered(key: &KeyHistory<'_>, explanation: Explanation) -> KeyAn
         ("final-paths", Value::list(paths)),
     ]);
     let others = calls.into_iter().filter(|call| *call != stuck);
-    let proof = others.chain([stuck]).map(|call| key.calls[call]);
-    let proof: Vec<usize> = proof
+    let evidence = others.chain([stuck]).map(|call| key.calls[call]);
+    let evidence: Vec<usize> = evidence
         .map(|call| call.returned.unwrap_or(call.invoked))
         .collect();
-    let problem = Contradiction::new("not-linearizable", text, proof);
+    let failure = Contradiction::new("not-linearizable", text, evidence);
     KeyAnalysis {
         verdict: Verdict::Invalid,
         linearizable,
-        problem: Some(problem.about(Flaw::Stale, Some(key.key.clone()), Vec::new())),
+        failure: Some(failure.about(Flaw::Stale, Some(key.key.clone()), Vec::new())),
     }
 }
 
@@ -120,7 +122,7 @@ pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
         .iter()
         .filter(|call| call.returned.is_none())
         .count();
-    unknown(format!(
+    unknown_verdict(format!(
         "key {} is undecided: the search for an order of its {} operations, of which {unanswered} were \
          never answered, stopped at its bound of {budget} configurations",
         key.key,
@@ -130,32 +132,32 @@ pub(super) fn undecided(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 
 /// Reports a key with an operation that registers do not support.
 pub(super) fn not_a_register(key: &KeyHistory<'_>, operation: &Operation) -> KeyAnalysis {
-    unknown(format!(
+    unknown_verdict(format!(
         "key {} is undecided: a register has no operation {}",
         key.key,
         operation.edn_line()
     ))
 }
 
-fn unknown(reason: String) -> KeyAnalysis {
+fn unknown_verdict(reason: String) -> KeyAnalysis {
     KeyAnalysis {
         verdict: Verdict::Unknown,
         linearizable: CheckerError::new(&*reason).to_edn(),
-        problem: Some(Contradiction::new("undecided", reason, [])),
+        failure: Some(Contradiction::new("undecided", reason, [])),
     }
 }
 
-fn register(key: &KeyHistory<'_>, state: Symbol) -> Value {
-    record("CASRegister", "value", key.value(state).clone())
+fn register_edn(key: &KeyHistory<'_>, state: Symbol) -> Value {
+    knossos_record("CASRegister", "value", key.value(state).clone())
 }
 
-fn record(name: &str, field: &str, value: Value) -> Value {
+fn knossos_record(name: &str, field: &str, value: Value) -> Value {
     let fields = Value::map([(field, value)]);
     Value::Tagged(Box::new((format!("knossos.model.{name}"), fields)))
 }
 
 /// Returns the operation at `index` as EDN, with the key removed from its value.
-fn operation(key: &KeyHistory<'_>, index: usize) -> Option<Value> {
+fn operation_edn(key: &KeyHistory<'_>, index: usize) -> Option<Value> {
     let op = key.history.get(index)?;
     let argument = key_and_argument(&op.value).map(|(_, argument)| argument.clone());
     Some(Value::map([

@@ -3,32 +3,34 @@
 //! This is the algorithm of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
 //! Lowe's memoization of dead ends ("Testing for linearizability", 2017).
 //!
-//! Unanswered calls would multiply the dead ends, so this implementation stores each dead end with
-//! its *cause*: how many unanswered calls of each class must be spent for it to be a dead end. The
-//! same configuration with additional calls spent is then pruned without a search. If the cause is
-//! empty, the configuration is a dead end regardless of the spent calls.
+//! An unanswered call is *spent* once the search has placed it in the linearization. Every
+//! combination of spent calls could be a separate dead end, so this implementation stores each dead
+//! end with its *cause*: the minimum number of spent calls, per class of equal calls, that makes
+//! the configuration fail. If the same configuration is reached with additional calls spent, it is
+//! pruned without a search. If the cause is empty, the configuration is a dead end regardless of
+//! the spent calls.
 
 use std::collections::BTreeSet;
 
 use super::configuration::{Configuration, Move, ReuseLimit};
-use super::memory::Memory;
+use super::memory::DominanceCache;
 use super::model::Symbol;
 use super::problem::{Problem, Step};
-use super::tally::Tally;
+use super::tally::ClassCounts;
 
 /// How a search ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// The calls are linearizable. Contains the linearization, if it is known.
-    Ordered(Option<Vec<Step>>),
+    Linearizable(Option<Vec<Step>>),
     /// The calls are not linearizable.
-    Stuck(Frontier),
+    NotLinearizable(Frontier),
     /// The budget is exhausted.
     Undecided,
 }
 
-/// The furthest point that the search reached. Every call before `layer` can be placed, but the
-/// call of that layer cannot.
+/// The furthest point that the search reached. In return order, every answered call before index
+/// `layer` can be linearized, but the call at that index cannot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Frontier {
     /// The layer of the call that cannot be placed.
@@ -39,31 +41,34 @@ pub(super) struct Frontier {
 
 impl Frontier {
     /// Records that the search reached a configuration.
-    pub fn reach(&mut self, at: &Configuration) {
-        if at.layer > self.layer {
+    pub fn record_visit(&mut self, config: &Configuration) {
+        if config.layer > self.layer {
             *self = Frontier {
-                layer: at.layer,
+                layer: config.layer,
                 states: BTreeSet::new(),
             };
         }
-        if at.layer == self.layer {
-            self.states.insert(at.state);
+        if config.layer == self.layer {
+            self.states.insert(config.state);
         }
     }
 }
 
-/// Decides whether the required calls can be linearized, starting from any state in `from`.
+/// Decides whether the required calls can be linearized, starting from any state in `initial_states`.
 /// Examines or compares at most about `budget` configurations.
 pub(super) fn search(
     problem: &Problem,
-    from: impl IntoIterator<Item = Symbol>,
+    initial_states: impl IntoIterator<Item = Symbol>,
     budget: usize,
 ) -> Outcome {
     let mut search = Search {
         problem,
         path: Vec::new(),
-        roots: from.into_iter().map(|state| problem.root(state)).collect(),
-        dead_ends: Memory::default(),
+        roots: initial_states
+            .into_iter()
+            .map(|state| problem.root(state))
+            .collect(),
+        dead_ends: DominanceCache::default(),
         frontier: Frontier::default(),
         budget,
         effort: 0,
@@ -73,14 +78,14 @@ pub(super) fn search(
             // The search space is exhausted, unless the budget ran out first.
             return match search.remaining_budget() {
                 0 => Outcome::Undecided,
-                _ => Outcome::Stuck(search.frontier),
+                _ => Outcome::NotLinearizable(search.frontier),
             };
         };
-        if next.to.layer == problem.layers() {
+        if next.to.layer == problem.layer_count() {
             let path = search.path.iter().flat_map(|frame| &frame.last_move.steps);
-            return Outcome::Ordered(Some(path.chain(&next.steps).copied().collect()));
+            return Outcome::Linearizable(Some(path.chain(&next.steps).copied().collect()));
         }
-        search.enter(next);
+        search.push_frame(next);
         search.effort += 1;
     }
     Outcome::Undecided
@@ -93,8 +98,8 @@ struct Search<'a> {
     path: Vec<Frame>,
     /// The initial moves that have not been tried yet.
     roots: Vec<Move>,
-    /// The dead ends. Each is stored with only the spent calls that cause it.
-    dead_ends: Memory,
+    /// The dead ends. Each entry holds its cause instead of all its spent calls.
+    dead_ends: DominanceCache,
     frontier: Frontier,
     budget: usize,
     /// The budget used so far, excluding the comparisons in `dead_ends`.
@@ -110,7 +115,7 @@ struct Frame {
     tried_unanswered: bool,
     /// The cause of the failures so far. Whenever at least these unanswered calls are spent, every
     /// move tried from this frame fails or is unavailable.
-    cause: Tally,
+    cause: ClassCounts,
 }
 
 impl Search<'_> {
@@ -130,13 +135,13 @@ impl Search<'_> {
                 return Some(next);
             }
             if frame.tried_unanswered {
-                self.leave();
+                self.backtrack();
                 continue;
             }
-            let at = &frame.last_move.to;
-            let Some(paths) = self
-                .problem
-                .unanswered_paths(at, ReuseLimit::Once, remaining_budget)
+            let config = &frame.last_move.to;
+            let Some(paths) =
+                self.problem
+                    .unanswered_paths(config, ReuseLimit::Once, remaining_budget)
             else {
                 self.effort = self.budget;
                 return None;
@@ -153,36 +158,35 @@ impl Search<'_> {
 
     /// Pushes a configuration onto the stack, unless it is a known dead end. The configuration
     /// cannot already be on the stack, because every move places a required call.
-    fn enter(&mut self, last_move: Move) {
-        if let Some(cause) = self.dead_ends.find(self.problem, &last_move.to) {
+    fn push_frame(&mut self, last_move: Move) {
+        if let Some(cause) = self.dead_ends.find_dominating(self.problem, &last_move.to) {
             self.propagate_cause(&cause, &last_move.steps);
             return;
         }
-        self.frontier.reach(&last_move.to);
+        self.frontier.record_visit(&last_move.to);
         self.path.push(Frame {
             moves: self.problem.moves(&last_move.to),
             last_move,
             tried_unanswered: false,
-            cause: Tally::default(),
+            cause: ClassCounts::default(),
         });
     }
 
     /// Backtracks from a configuration that turned out to be a dead end.
-    fn leave(&mut self) {
+    fn backtrack(&mut self) {
         if let Some(Frame {
             last_move, cause, ..
         }) = self.path.pop()
         {
             self.propagate_cause(&cause, &last_move.steps);
-            self.dead_ends
-                .record_configuration(self.problem, &last_move.to, cause);
+            self.dead_ends.insert(self.problem, &last_move.to, cause);
         }
     }
 
-    /// Records that a move from the current configuration fails whenever `cause` is spent after
-    /// the move. The current configuration inherits that cause, minus the calls that the move
-    /// itself spends.
-    fn propagate_cause(&mut self, cause: &Tally, steps: &[Step]) {
+    /// Records that a move from the current configuration fails if the calls in `cause` are spent
+    /// once the move has been made. The current configuration inherits that cause, minus the calls
+    /// that the move itself spends.
+    fn propagate_cause(&mut self, cause: &ClassCounts, steps: &[Step]) {
         if let Some(frame) = self.path.last_mut() {
             for (class, count) in cause.iter() {
                 let spent_by_move = steps

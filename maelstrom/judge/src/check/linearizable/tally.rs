@@ -1,23 +1,24 @@
-//! Counts how many unanswered calls of each class have been used.
+//! Counts how many unanswered calls of each class have been used. A class is a group of equal
+//! unanswered calls.
 
 /// A count per class. Absent classes have a count of zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Tally(Vec<(u32, u32)>);
+pub(super) struct ClassCounts(Vec<(u32, u32)>);
 
-impl Tally {
+impl ClassCounts {
     /// Returns the count of a class.
-    pub fn of(&self, class: u32) -> u32 {
-        self.position(class).map_or(0, |at| self.0[at].1)
+    pub fn get(&self, class: u32) -> u32 {
+        self.position(class).map_or(0, |index| self.0[index].1)
     }
 
-    /// Adds `more` to the count of a class.
-    pub fn add(&mut self, class: u32, more: u32) {
-        self.change(class, |count| count + more);
+    /// Adds `amount` to the count of a class.
+    pub fn add(&mut self, class: u32, amount: u32) {
+        self.update(class, |count| count + amount);
     }
 
-    /// Raises the count of a class to at least `least`.
-    pub fn raise(&mut self, class: u32, least: u32) {
-        self.change(class, |count| count.max(least));
+    /// Raises the count of a class to at least `minimum`.
+    pub fn raise(&mut self, class: u32, minimum: u32) {
+        self.update(class, |count| count.max(minimum));
     }
 
     /// Removes the classes for which `keep` returns `false`.
@@ -26,8 +27,8 @@ impl Tally {
     }
 
     /// Returns whether every count is at most the corresponding count in `other`.
-    pub fn at_most(&self, other: &Tally) -> bool {
-        self.iter().all(|(class, count)| count <= other.of(class))
+    pub fn is_subset_of(&self, other: &ClassCounts) -> bool {
+        self.iter().all(|(class, count)| count <= other.get(class))
     }
 
     /// Returns the sum of all counts.
@@ -44,12 +45,12 @@ impl Tally {
         self.0.binary_search_by_key(&class, |&(class, _)| class)
     }
 
-    fn change(&mut self, class: u32, change: impl Fn(u32) -> u32) {
+    fn update(&mut self, class: u32, new_count: impl Fn(u32) -> u32) {
         match self.position(class) {
-            Ok(at) => self.0[at].1 = change(self.0[at].1),
-            Err(at) => match change(0) {
+            Ok(index) => self.0[index].1 = new_count(self.0[index].1),
+            Err(index) => match new_count(0) {
                 0 => {}
-                count => self.0.insert(at, (class, count)),
+                count => self.0.insert(index, (class, count)),
             },
         }
     }

@@ -1,9 +1,10 @@
-//! Finds the shortest window of a history that proves that the history is not linearizable.
+//! Finds the shortest time span of a history, called a *window*, that proves a linearizability
+//! violation.
 //!
-//! A window is a proof by itself if it cannot be ordered *regardless* of the register's earlier
-//! value, even if calls that started earlier may take effect anywhere inside it. Most anomalies
-//! have such a window of two or three operations, even in a long history: for example a write and
-//! the read that missed it.
+//! A window is a proof by itself if its operations cannot be ordered *regardless* of the register's
+//! earlier value. This must hold even if calls that started earlier may take effect anywhere inside
+//! the window. Most anomalies have such a window of two or three operations, even in a long
+//! history: for example a write and the read that missed it.
 
 use std::collections::BTreeSet;
 
@@ -13,10 +14,10 @@ use super::register::NIL;
 use super::search::{Outcome, search};
 
 /// A value that appears in no operation.
-const OTHER: Symbol = Symbol::MAX;
+const UNUSED_VALUE: Symbol = Symbol::MAX;
 
-/// The budget of one attempt, in configurations. A proof that needs a larger budget would be too
-/// hard for a reader to follow.
+/// The search budget per window, in configurations. A proof that needs a larger budget would be too
+/// hard for a person to follow.
 const BUDGET: usize = 20_000;
 
 /// The maximum length of a window, in operations.
@@ -25,19 +26,20 @@ const MAX_LENGTH: usize = 32;
 /// Operations that cannot be ordered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Window {
-    /// The calls that were invoked and answered inside the window, in invocation order. The last
-    /// one to return is the stuck call.
+    /// The calls that were invoked and answered inside the window, in invocation order. The last of
+    /// them to return is the call that cannot be linearized.
     pub calls: Vec<usize>,
     /// The calls that were invoked before the window or not answered by its end. They may take
     /// effect before, inside or after the window, or never.
     pub indeterminate: Vec<usize>,
     /// Whether the window starts at the beginning of the history, where the register is nil.
-    /// Otherwise it may start from any state.
+    /// Otherwise, the register may hold any value when the window starts.
     pub from_start: bool,
 }
 
-/// Finds the shortest window that ends with the return of `stuck` and cannot be ordered, and
-/// removes its irrelevant calls. Returns `None` if there is no such window within the length limit.
+/// Finds the shortest window that proves the violation and ends when the call `stuck` returns.
+/// Irrelevant calls are removed from the window. Returns `None` if there is no such window within
+/// the length limit.
 pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let end = calls[stuck]
         .returned
@@ -48,7 +50,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let returns = invoked_calls
         .iter()
         .filter_map(|&call| calls[call].returned);
-    let mut returns: Vec<usize> = returns.filter(|&at| at <= end).collect();
+    let mut returns: Vec<usize> = returns.filter(|&time| time <= end).collect();
     returns.sort();
     let mut window = (1..=returns.len().min(MAX_LENGTH)).find_map(|length| {
         // Start just after the last return that is outside the window.
@@ -57,21 +59,21 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
             .checked_sub(length + 1)
             .map(|last| returns[last] + 1);
         let window = Window::between(start, end, calls, &invoked_calls);
-        window.cannot_be_ordered(calls, None).then_some(window)
+        window.is_violation(calls, None).then_some(window)
     })?;
     for call in window.calls.clone() {
         if call != stuck && calls[call].op.sets().is_none() {
             let mut smaller = window.clone();
             smaller.calls.retain(|&other| other != call);
-            if smaller.cannot_be_ordered(calls, None) {
+            if smaller.is_violation(calls, None) {
                 window = smaller;
             }
         }
     }
-    let problem = window.problem(calls, None);
-    let ids = [window.calls.as_slice(), &window.indeterminate].concat();
+    let problem = window.to_problem(calls, None);
+    let call_indices = [window.calls.as_slice(), &window.indeterminate].concat();
     let members = problem.optional.iter().flat_map(|class| &class.members);
-    window.indeterminate = members.map(|&(_, call)| ids[call]).collect();
+    window.indeterminate = members.map(|&(_, call)| call_indices[call]).collect();
     window
         .indeterminate
         .sort_by_key(|&call| calls[call].invoked);
@@ -79,7 +81,8 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
 }
 
 impl Window {
-    /// Returns the window from `start` to `end`. Without `start`, it begins with the history.
+    /// Returns the window from `start` to `end`. If `start` is `None`, the window starts at the
+    /// beginning of the history.
     fn between(
         start: Option<usize>,
         end: usize,
@@ -89,12 +92,12 @@ impl Window {
         let from = start.unwrap_or(0);
         let (calls, indeterminate) = invoked_calls
             .iter()
-            .filter(|&&call| calls[call].returned.is_none_or(|at| at >= from))
+            .filter(|&&call| calls[call].returned.is_none_or(|time| time >= from))
             .partition(|&&call| {
                 let Call {
                     invoked, returned, ..
                 } = calls[call];
-                invoked >= from && returned.is_some_and(|at| at <= end)
+                invoked >= from && returned.is_some_and(|time| time <= end)
             });
         Window {
             calls,
@@ -104,20 +107,20 @@ impl Window {
     }
 
     /// Returns whether the operations could be ordered if `extra_call` were allowed to take effect.
-    pub fn would_be_ordered_with(&self, calls: &[Call], extra_call: Call) -> bool {
-        let moments = self.calls.iter().map(|&call| calls[call]);
-        let starts = moments.clone().map(|call| call.invoked).min();
-        let ends = moments.filter_map(|call| call.returned).max();
+    pub fn is_linearizable_with(&self, calls: &[Call], extra_call: Call) -> bool {
+        let window_calls = self.calls.iter().map(|&call| calls[call]);
+        let start = window_calls.clone().map(|call| call.invoked).min();
+        let end = window_calls.filter_map(|call| call.returned).max();
         // A call that ends before the window or starts after it cannot explain anything inside it.
-        let is_over = extra_call.returned.is_some_and(|at| Some(at) < starts);
-        if is_over || Some(extra_call.invoked) > ends {
+        let ends_before_window = extra_call.returned.is_some_and(|time| Some(time) < start);
+        if ends_before_window || Some(extra_call.invoked) > end {
             return false;
         }
-        !self.cannot_be_ordered(calls, Some(extra_call))
+        !self.is_violation(calls, Some(extra_call))
     }
 
     /// Returns the window as a separate search problem, with `extra_call` as an optional call.
-    fn problem(&self, calls: &[Call], extra_call: Option<Call>) -> Problem {
+    fn to_problem(&self, calls: &[Call], extra_call: Option<Call>) -> Problem {
         let inside = self.calls.iter().map(|&call| calls[call]);
         let indeterminate = self.indeterminate.iter().map(|&call| calls[call]);
         let indeterminate = indeterminate.chain(extra_call).map(|call| Call {
@@ -129,15 +132,18 @@ impl Window {
     }
 
     /// Returns whether the operations cannot be ordered, even if `extra_call` may take effect.
-    fn cannot_be_ordered(&self, calls: &[Call], extra_call: Option<Call>) -> bool {
-        let problem = self.problem(calls, extra_call);
+    fn is_violation(&self, calls: &[Call], extra_call: Option<Call>) -> bool {
+        let problem = self.to_problem(calls, extra_call);
         let mut states = BTreeSet::from([NIL]);
         if !self.from_start {
             let required = problem.required.iter().map(|call| call.op);
             let optional = problem.optional.iter().map(|class| class.op);
             states.extend(required.chain(optional).filter_map(|op| op.needs()));
-            states.insert(OTHER);
+            states.insert(UNUSED_VALUE);
         }
-        matches!(search(&problem, states, BUDGET), Outcome::Stuck(_))
+        matches!(
+            search(&problem, states, BUDGET),
+            Outcome::NotLinearizable(_)
+        )
     }
 }

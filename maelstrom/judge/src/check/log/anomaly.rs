@@ -22,7 +22,7 @@ pub enum ErrorType {
     Pl2CycleExists,
     /// A message is at several offsets of its key.
     Duplicate,
-    /// No operation depends on another, so nothing was tested.
+    /// There are no dependencies between operations, so nothing was tested.
     EmptyTransactionGraph,
     /// An offset holds several messages.
     InconsistentOffsets,
@@ -32,15 +32,15 @@ pub enum ErrorType {
     IntNonmonotonicSend,
     /// Within one operation, a poll skips messages.
     IntPollSkip,
-    /// Other clients' messages lie between two sends of one operation.
+    /// Other clients' messages appear between two messages that were sent by the same operation.
     IntSendSkip,
     /// A committed message was never read, although later messages of its key were.
     LostWrite,
-    /// A process's poll starts at or before the last message of its previous poll.
+    /// A poll starts at or before the last message of the same process's previous poll.
     NonmonotonicPoll,
     /// A process's sends go backward in the log.
     NonmonotonicSend,
-    /// A process's poll skips messages that follow its previous poll.
+    /// A process skips messages between two consecutive polls.
     PollSkip,
     /// A transaction polled its own message.
     PrecommittedRead,
@@ -100,8 +100,8 @@ impl ErrorType {
         )
     }
 
-    /// Returns whether later operations can resolve the anomaly. For example, a poll from the
-    /// beginning may still return a message that no poll has returned yet.
+    /// Returns whether the anomaly may be transient, so that later operations could resolve it. For
+    /// example, a poll from the beginning may still return a message that no poll has returned yet.
     pub fn may_pass(self) -> bool {
         use ErrorType::{EmptyTransactionGraph, LostWrite, Unreached, Unseen};
         matches!(self, EmptyTransactionGraph | LostWrite | Unreached | Unseen)
@@ -118,8 +118,9 @@ impl ErrorType {
 #[derive(Clone, Debug)]
 pub(super) enum Anomaly {
     /// An anomaly in a single log.
-    Fault(Fault),
-    /// The acknowledged messages that no ok poll returned, grouped by key and sorted by value.
+    Violation(Violation),
+    /// The acknowledged messages that no successful poll returned, grouped by key and sorted by
+    /// value.
     Unseen(Vec<(Key, Vec<Message>)>),
     /// A cycle of dependencies between operations.
     Cycle(Vec<Edge>),
@@ -131,31 +132,32 @@ pub(super) enum Anomaly {
 
 /// An anomaly in a single log.
 #[derive(Clone, Debug)]
-pub(super) struct Fault {
+pub(super) struct Violation {
     pub(super) key: Key,
     /// The affected messages.
     pub(super) messages: Vec<Message>,
     /// The operations that prove the anomaly. The senders come first, if they are relevant.
     pub(super) ops: Vec<OpId>,
-    pub(super) kind: FaultKind,
+    pub(super) kind: ViolationKind,
 }
 
-/// The details of a fault. "The last operation" means the last operation of its proof.
+/// The details of a violation. Below, "the last operation" is the last entry of `Violation::ops`.
 #[derive(Clone, Debug)]
-pub(super) enum FaultKind {
+pub(super) enum ViolationKind {
     /// All messages are at the offset with this index.
     Conflict { index: usize },
     /// The message is at several offsets.
     Duplicate { offsets: Vec<i64> },
     /// The last operation polled an aborted or uncommitted message.
     Dirty,
-    /// No operation read the message at `index`, but the last operation read the one at `max_read`.
-    Lost { index: usize, max_read: usize },
+    /// No operation read the message at `index`, but the last operation read the message at
+    /// `max_read_index`.
+    Lost { index: usize, max_read_index: usize },
     /// From the first message to the second, the index changes by `delta` instead of 1. The
     /// messages are consecutive polls or sends of one operation or one process.
     Jump { delta: i64 },
     /// A reader that started from the beginning never received the messages, although other clients
-    /// polled them. The last operation is that reader's final poll.
+    /// polled them. The last operation is the reader's final poll.
     Unreached,
 }
 
@@ -163,7 +165,7 @@ impl Anomaly {
     /// Returns the affected keys. The result is empty if the anomaly is not specific to any key.
     pub(super) fn keys(&self) -> Vec<Key> {
         match self {
-            Anomaly::Fault(fault) => vec![fault.key],
+            Anomaly::Violation(violation) => vec![violation.key],
             Anomaly::Unseen(messages) => messages.iter().map(|(key, _)| *key).collect(),
             Anomaly::Cycle(edges) => {
                 let messages = edges.iter().filter_map(|edge| edge.message);
@@ -173,12 +175,12 @@ impl Anomaly {
         }
     }
 
-    /// Returns the number of errors that this anomaly counts as. Each undelivered message is one
-    /// error.
+    /// Returns this anomaly's contribution to the error count. Each undelivered message counts as
+    /// one error.
     fn count(&self) -> usize {
         match self {
-            Anomaly::Fault(fault) if matches!(fault.kind, FaultKind::Unreached) => {
-                fault.messages.len()
+            Anomaly::Violation(violation) if matches!(violation.kind, ViolationKind::Unreached) => {
+                violation.messages.len()
             }
             Anomaly::Unseen(messages) => messages.iter().map(|(_, messages)| messages.len()).sum(),
             _ => 1,
@@ -186,37 +188,37 @@ impl Anomaly {
     }
 }
 
-/// Every anomaly found, by type.
+/// All detected anomalies, grouped by type.
 #[derive(Default)]
-pub(super) struct Findings(pub(super) BTreeMap<ErrorType, Vec<Anomaly>>);
+pub(super) struct Anomalies(pub(super) BTreeMap<ErrorType, Vec<Anomaly>>);
 
-impl Findings {
+impl Anomalies {
     pub(super) fn add(&mut self, error: ErrorType, anomaly: Anomaly) {
         self.0.entry(error).or_default().push(anomaly);
     }
 
-    pub(super) fn add_fault(
+    pub(super) fn add_violation(
         &mut self,
         error: ErrorType,
         key: Key,
         messages: Vec<Message>,
         ops: Vec<OpId>,
-        kind: FaultKind,
+        kind: ViolationKind,
     ) {
-        let fault = Fault {
+        let violation = Violation {
             key,
             messages,
             ops,
             kind,
         };
-        self.add(error, Anomaly::Fault(fault));
+        self.add(error, Anomaly::Violation(violation));
     }
 
     /// Returns the number of errors of each type.
     pub(super) fn counts(&self) -> BTreeMap<ErrorType, usize> {
-        let found = self.0.iter();
-        found
-            .map(|(error, found)| (*error, found.iter().map(Anomaly::count).sum()))
+        self.0
+            .iter()
+            .map(|(error, anomalies)| (*error, anomalies.iter().map(Anomaly::count).sum()))
             .collect()
     }
 }

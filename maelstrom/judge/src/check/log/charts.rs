@@ -8,9 +8,9 @@ use super::parsed::ParsedHistory;
 use crate::chart::{Chart, Series};
 
 /// Returns charts of the poll lag and of the number of messages that no poll had returned yet.
-pub(super) fn draw(parsed: &ParsedHistory) -> Vec<Chart> {
-    let seconds = |(time, lag): &(Duration, Duration)| (*time, lag.as_secs_f64());
-    let lines = |title: &str, unit: &str, points, stepped| Chart::Lines {
+pub(super) fn build_charts(parsed: &ParsedHistory) -> Vec<Chart> {
+    let in_seconds = |(time, lag): &(Duration, Duration)| (*time, lag.as_secs_f64());
+    let line_chart = |title: &str, unit: &str, points, stepped| Chart::Lines {
         title: title.to_owned(),
         unit: unit.to_owned(),
         series: vec![Series {
@@ -20,37 +20,37 @@ pub(super) fn draw(parsed: &ParsedHistory) -> Vec<Chart> {
         }],
         marks: Vec::new(),
     };
-    let lags = lag::measure(parsed).by_poll;
-    let lag = lags.iter().map(seconds).collect();
+    let lag_by_poll = lag::measure(parsed).by_poll;
+    let lag = lag_by_poll.iter().map(in_seconds).collect();
     vec![
-        lines(
+        line_chart(
             "Realtime lag: the age of the oldest message that a poll missed",
             "s",
             lag,
             false,
         ),
-        lines(
+        line_chart(
             "Acknowledged messages that no poll has returned yet",
             "messages",
-            unseen(parsed),
+            unseen_counts(parsed),
             true,
         ),
     ]
 }
 
-/// Returns the number of acknowledged but unpolled messages at each time when it changes.
-fn unseen(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
+/// Returns the number of acknowledged but unpolled messages over time, with one point per change.
+fn unseen_counts(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
     for message in parsed.keys.iter().flat_map(|key| &key.messages) {
-        let times = [message.acknowledged, message.read];
+        let times = [message.first_ack, message.first_read];
         let times = times.map(|op| Some(parsed.ops[op?].completion.time));
         // A message that was polled before its acknowledgement is never unseen.
-        if let [Some(from), polled] = times
-            && polled.is_none_or(|to| to > from)
+        if let [Some(acked_at), poll_time] = times
+            && poll_time.is_none_or(|polled_at| polled_at > acked_at)
         {
-            *changes.entry(from).or_default() += 1.0;
-            if let Some(to) = polled {
-                *changes.entry(to).or_default() -= 1.0;
+            *changes.entry(acked_at).or_default() += 1.0;
+            if let Some(polled_at) = poll_time {
+                *changes.entry(polled_at).or_default() -= 1.0;
             }
         }
     }
@@ -68,7 +68,7 @@ mod tests {
     use crate::check::tests::history;
 
     #[test]
-    fn message_is_unseen_from_its_acknowledgement_to_its_first_poll() {
+    fn message_is_unseen_between_ack_and_first_poll() {
         let history = history(
             "0 invoke send [[:send \"k\" 5]]
              0 ok send [[:send \"k\" [0 5]]]
@@ -79,10 +79,10 @@ mod tests {
              2 invoke poll [[:poll]]
              2 ok poll [[:poll {\"k\" [[0 5]]}]]",
         );
-        let parsed = ParsedHistory::read(&history, crate::check::log::Rules::Jepsen)
+        let parsed = ParsedHistory::parse(&history, crate::check::log::Rules::Jepsen)
             .ok()
             .expect("the history is well-formed");
-        let counts: Vec<f64> = unseen(&parsed)
+        let counts: Vec<f64> = unseen_counts(&parsed)
             .into_iter()
             .map(|(_, count)| count)
             .collect();

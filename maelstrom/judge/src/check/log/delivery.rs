@@ -1,23 +1,24 @@
-//! Checks that exactly the messages that were sent are delivered. Detects phantoms, aborted reads,
-//! lost writes, and messages that no poll had returned by the end of the run.
+//! Checks that all sent messages, and no others, are delivered. Detects phantoms (messages that
+//! nobody sent), aborted reads, lost writes, and messages that no poll had returned by the end of
+//! the run.
 
 use std::collections::BTreeSet;
 
-use super::Undecided;
-use super::anomaly::{Anomaly, ErrorType, FaultKind, Findings};
+use super::Uncheckable;
+use super::anomaly::{Anomalies, Anomaly, ErrorType, ViolationKind};
 use super::order::VersionOrder;
-use super::parsed::{Key, KeyFacts, LogOp, Logs, Message, ParsedHistory, Record};
+use super::parsed::{Key, KeyInfo, LogOp, Message, ParsedHistory, Record, RecordsByKey};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// A message that a poll returned and nobody sent.
+/// A message that was polled but never sent.
 pub(super) struct Phantom<'h> {
     /// The index of the poll's completion.
     pub poll: usize,
     key: &'h Value,
     message: &'h Value,
     offset: Option<i64>,
-    /// Whether the polls list `[message, offset]`.
+    /// Whether the node returns `[message, offset]` instead of `[offset, message]`.
     is_reversed: bool,
 }
 
@@ -39,7 +40,7 @@ impl Phantom<'_> {
         )
     }
 
-    pub fn undecided(&self) -> Undecided {
+    pub fn to_uncheckable(&self) -> Uncheckable {
         let mut text = self.text();
         if !self.is_reversed {
             text += ", so the history cannot be checked";
@@ -49,12 +50,12 @@ impl Phantom<'_> {
             ("value", self.message.clone()),
             ("index", self.poll.into()),
         ];
-        Undecided::new("no-writer-of-value", details, text)
+        Uncheckable::new("no-writer-of-value", details, text)
     }
 }
 
 /// Finds the first polled message that nobody sent.
-pub(super) fn phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
+pub(super) fn find_phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
     parsed.ops.iter().find_map(|op| {
         op.polls.iter().find_map(|&(key, ref records)| {
             let messages = &parsed.keys[key].messages;
@@ -71,43 +72,44 @@ pub(super) fn phantom<'h>(parsed: &ParsedHistory<'h>) -> Option<Phantom<'h>> {
     })
 }
 
-/// Returns whether the polls list their pairs in reverse order: `example` and nearly all other
-/// polled pairs match an acknowledged send when they are swapped. A few exceptions are allowed,
-/// because sends may have timed out or the log may have other bugs.
+/// Returns whether polls return `[message, offset]` instead of `[offset, message]`. This is assumed
+/// if `example` and nearly all other polled pairs match an acknowledged send once their two fields
+/// are swapped. A few exceptions are allowed, because sends may have timed out or the log may have
+/// other bugs.
 fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) -> bool {
-    let pairs = |logs: for<'s> fn(&'s LogOp<'_>) -> &'s Logs| {
+    let pairs = |logs: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey| {
         parsed
             .ops
             .iter()
             .flat_map(logs)
             .flat_map(|(key, records)| records.iter().map(|record| (*key, record)))
     };
-    let numbers = |key: Key, record: &Record| {
+    let integer_pair = |key: Key, record: &Record| {
         Some([
             record.offset?,
             parsed.message(key, record.message).as_int()?,
         ])
     };
-    let sent: BTreeSet<(Key, [i64; 2])> = pairs(|op| &op.sends)
-        .filter_map(|(key, record)| Some((key, numbers(key, record)?)))
+    let sent_pairs: BTreeSet<(Key, [i64; 2])> = pairs(|op| &op.sends)
+        .filter_map(|(key, record)| Some((key, integer_pair(key, record)?)))
         .collect();
     let is_reversed = |key: Key, record: &Record| {
-        numbers(key, record).is_some_and(|[first, second]| sent.contains(&(key, [second, first])))
+        integer_pair(key, record)
+            .is_some_and(|[first, second]| sent_pairs.contains(&(key, [second, first])))
     };
-    let polled = || pairs(|op| &op.polls);
-    let reversed = polled()
+    let polled_pairs = || pairs(|op| &op.polls);
+    let reversed_count = polled_pairs()
         .filter(|(key, record)| is_reversed(*key, record))
         .count();
-    is_reversed(key, example) && 10 * reversed >= 9 * polled().count()
+    is_reversed(key, example) && 10 * reversed_count >= 9 * polled_pairs().count()
 }
 
-/// Finds a key that a poll listed without messages, and from which no message was ever read.
-/// Jepsen's checker crashes on such a key, because it looks for the highest message read at index
-/// -1.
-pub(super) fn never_read_key(parsed: &ParsedHistory) -> Option<Undecided> {
-    parsed.keys.iter().enumerate().find_map(|(key, facts)| {
-        let poll = facts.polled?;
-        if facts.messages.iter().any(|message| message.read.is_some()) {
+/// Finds a key that appears in a poll although none of its messages was ever read. Jepsen's checker
+/// crashes on such a key: it looks up the last message read, whose index is then -1.
+pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable> {
+    parsed.keys.iter().enumerate().find_map(|(key, info)| {
+        let poll = info.first_poll?;
+        if info.messages.iter().any(|message| message.first_read.is_some()) {
             return None;
         }
         let (op, key) = (parsed.ops[poll].completion.index, parsed.key(key));
@@ -116,94 +118,101 @@ pub(super) fn never_read_key(parsed: &ParsedHistory) -> Option<Undecided> {
              The protocol allows this, but Maelstrom's checker crashes on it, so leave out keys without messages"
         );
         let details = [("key", key.clone()), ("index", op.into())];
-        Some(Undecided::new("index-out-of-bounds", details, text))
+        Some(Uncheckable::new("index-out-of-bounds", details, text))
     })
 }
 
-/// Finds polls of messages whose send failed, and of a transaction's own messages.
-pub(super) fn find_dirty_reads(parsed: &ParsedHistory, findings: &mut Findings) {
+/// Finds polls that returned a message from a failed send or from the polling transaction itself.
+pub(super) fn find_dirty_reads(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     for (reader, op) in parsed.ops.iter().enumerate() {
         let mut add = |error, key, message| {
             let ops = vec![parsed.writer(key, message), reader];
-            findings.add_fault(error, key, vec![message], ops, FaultKind::Dirty);
+            anomalies.add_violation(error, key, vec![message], ops, ViolationKind::Dirty);
         };
         for (key, records) in &op.polls {
             let messages = &parsed.keys[*key].messages;
             for record in records {
-                if op.kind == Kind::Ok && messages[record.message].failed {
+                if op.kind == Kind::Ok && messages[record.message].has_failed_send {
                     add(ErrorType::G1a, *key, record.message);
                 }
             }
         }
-        if let Some((key, message)) = own_message(op) {
+        if let Some((key, message)) = find_own_message(op) {
             add(ErrorType::PrecommittedRead, key, message);
         }
     }
 }
 
 /// Returns a message that an operation both sent and polled.
-fn own_message(op: &LogOp) -> Option<(Key, Message)> {
+fn find_own_message(op: &LogOp) -> Option<(Key, Message)> {
     op.sends.iter().find_map(|(key, sent)| {
-        let (_, polled) = op.polls.iter().find(|(polled, _)| polled == key)?;
-        let own = sent
+        let (_, polled) = op.polls.iter().find(|(polled_key, _)| polled_key == key)?;
+        let own_record = sent
             .iter()
             .find(|s| polled.iter().any(|p| p.message == s.message));
-        own.map(|own| (*key, own.message))
+        own_record.map(|own_record| (*key, own_record.message))
     })
 }
 
 /// Finds messages that were never read although a later message of their key was read.
 ///
 /// Every message up to the highest index read must have been read. For a message that was seen at
-/// several indices, the first index counts toward that bound and the last index is compared with
-/// the bound. A duplicate alone therefore does not make other messages look lost.
+/// several indices, the first index is used to compute this bound, and the last index is used to
+/// decide whether the message is within the bound. A duplicate alone therefore does not make other
+/// messages look lost.
 pub(super) fn find_lost_writes(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
-    findings: &mut Findings,
+    anomalies: &mut Anomalies,
 ) {
-    for (key, (facts, order)) in parsed.keys.iter().zip(orders).enumerate() {
-        let read = facts.messages.iter().zip(&order.first);
-        let max_read = read
-            .filter(|(m, _)| m.read.is_some())
+    for (key, (info, order)) in parsed.keys.iter().zip(orders).enumerate() {
+        let with_indices = info.messages.iter().zip(&order.first_index);
+        let max_read_index = with_indices
+            .filter(|(m, _)| m.first_read.is_some())
             .filter_map(|(_, first)| *first)
             .max();
-        let Some(max_read) = max_read else {
+        let Some(max_read_index) = max_read_index else {
             continue;
         };
-        let mut readers = order.seen[max_read].iter();
-        let reader = readers.find_map(|&message| facts.messages[message].read);
+        let mut readers = order.messages_at[max_read_index].iter();
+        let reader = readers.find_map(|&message| info.messages[message].first_read);
         let reader = reader.expect("the message at this index was read");
-        for (index, messages) in order.seen[..=max_read].iter().enumerate() {
+        for (index, messages) in order.messages_at[..=max_read_index].iter().enumerate() {
             for &message in messages {
                 let writer = parsed.writer(key, message);
-                if order.last[message] == Some(index)
-                    && facts.messages[message].read.is_none()
-                    && parsed.committed(writer)
+                if order.last_index[message] == Some(index)
+                    && info.messages[message].first_read.is_none()
+                    && parsed.is_committed(writer)
                 {
-                    let index = order.first[message].unwrap_or(index);
-                    let (ops, kind) = (vec![writer, reader], FaultKind::Lost { index, max_read });
-                    findings.add_fault(ErrorType::LostWrite, key, vec![message], ops, kind);
+                    let index = order.first_index[message].unwrap_or(index);
+                    let (ops, kind) = (
+                        vec![writer, reader],
+                        ViolationKind::Lost {
+                            index,
+                            max_read_index,
+                        },
+                    );
+                    anomalies.add_violation(ErrorType::LostWrite, key, vec![message], ops, kind);
                 }
             }
         }
     }
 }
 
-/// Finds the acknowledged messages that no ok poll had returned by the end of the run.
-pub(super) fn find_unseen(parsed: &ParsedHistory, findings: &mut Findings) {
-    let unseen_in_key = |(key, facts): (Key, &KeyFacts)| {
-        let unseen = |message: &Message| {
-            let facts = &facts.messages[*message];
-            facts.acknowledged.is_some() && facts.read.is_none()
+/// Finds the acknowledged messages that no successful poll had returned by the end of the run.
+pub(super) fn find_unseen(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
+    let unseen_in_key = |(key, info): (Key, &KeyInfo)| {
+        let is_unseen = |message: &Message| {
+            let info = &info.messages[*message];
+            info.first_ack.is_some() && info.first_read.is_none()
         };
-        let mut unseen: Vec<Message> = (0..facts.messages.len()).filter(unseen).collect();
-        unseen.sort_by_key(|&message| facts.numbers.values[message]);
+        let mut unseen: Vec<Message> = (0..info.messages.len()).filter(is_unseen).collect();
+        unseen.sort_by_key(|&message| info.message_values.values[message]);
         (!unseen.is_empty()).then_some((key, unseen))
     };
     let keys = parsed.keys.iter().enumerate();
     let messages: Vec<(Key, Vec<Message>)> = keys.filter_map(unseen_in_key).collect();
     if !messages.is_empty() {
-        findings.add(ErrorType::Unseen, Anomaly::Unseen(messages));
+        anomalies.add(ErrorType::Unseen, Anomaly::Unseen(messages));
     }
 }

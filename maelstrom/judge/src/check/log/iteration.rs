@@ -4,8 +4,8 @@
 //! which of several keys with the same lag is reported. Matching Jepsen's counts and results
 //! therefore requires the same order.
 //!
-//! Clojure orders values by their hash, five bits at a time starting with the lowest bits, which is
-//! the path through its hash array mapped trie. The hash is 32-bit Murmur3 with seed 0.
+//! Clojure orders values by their hash, five bits at a time, starting with the lowest bits. This is
+//! the traversal order of its hash array mapped trie. The hash is 32-bit Murmur3 with seed 0.
 
 use crate::edn::Value;
 
@@ -15,17 +15,17 @@ pub(super) const ARRAY_MAP_MAX: usize = 8;
 
 /// Returns a sort key that orders values as Clojure's hash maps and hash sets do.
 ///
-/// The order is exact for 64-bit integers and strings, the only messages and keys that the workload
-/// sends. Values of other types come first and keep their relative order.
-pub(super) fn rank(value: &Value) -> u64 {
+/// The order is exact for 64-bit integers and strings, the only types that the workload uses for
+/// messages and keys. Values of other types come first and keep their relative order.
+pub(super) fn hash_order_key(value: &Value) -> u64 {
     let hash = match value {
         Value::Int(n) => hash_long(n.get() as i64),
         Value::Str(s) => hash_string(s),
         _ => 0,
     };
     // Reverse the five-bit groups, so that the lowest bits of the hash are compared first.
-    (0..7).fold(0, |rank, level| {
-        rank << 5 | u64::from(hash >> (5 * level)) & 0b11111
+    (0..7).fold(0, |key, level| {
+        key << 5 | u64::from(hash >> (5 * level)) & 0b11111
     })
 }
 
@@ -48,7 +48,7 @@ fn hash_string(s: &str) -> u32 {
     finish(mix(0, code), 4)
 }
 
-/// Murmur3's step for one block.
+/// Mixes one block into a Murmur3 hash.
 fn mix(hash: u32, block: u32) -> u32 {
     let block = block
         .wrapping_mul(0xcc9e_2d51)
@@ -60,7 +60,7 @@ fn mix(hash: u32, block: u32) -> u32 {
         .wrapping_add(0xe654_6b64)
 }
 
-/// Murmur3's finalizer, for an input of `length` bytes.
+/// Applies Murmur3's finalizer for an input of `length` bytes.
 fn finish(hash: u32, length: u32) -> u32 {
     let hash = hash ^ length;
     let hash = (hash ^ hash >> 16).wrapping_mul(0x85eb_ca6b);
@@ -72,21 +72,24 @@ fn finish(hash: u32, length: u32) -> u32 {
 mod tests {
     use super::*;
 
-    fn in_order(mut values: Vec<Value>) -> String {
-        values.sort_by_key(rank);
+    fn format_in_hash_order(mut values: Vec<Value>) -> String {
+        values.sort_by_key(hash_order_key);
         Value::vector(values).to_string()
     }
 
     #[test]
-    fn integers_are_ordered_as_in_a_clojure_set() {
-        let ten = (0..10).map(Value::from).collect();
-        assert_eq!(in_order(ten), "[0 7 1 4 6 3 2 9 5 8]");
+    fn integer_order_matches_clojure_set() {
+        let integers = (0..10).map(Value::from).collect();
+        assert_eq!(format_in_hash_order(integers), "[0 7 1 4 6 3 2 9 5 8]");
     }
 
     #[test]
-    fn strings_are_ordered_as_in_a_recorded_history() {
-        let recorded = "9 3 4 8 14 20 19 17 15 7 5 18 12 13 6 1 11 2 16 10";
+    fn string_order_matches_recorded_history() {
+        let recorded_order = "9 3 4 8 14 20 19 17 15 7 5 18 12 13 6 1 11 2 16 10";
         let keys = (1..=20).map(|n| Value::from(n.to_string())).collect();
-        assert_eq!(in_order(keys).replace(['[', ']', '"'], ""), recorded);
+        assert_eq!(
+            format_in_hash_order(keys).replace(['[', ']', '"'], ""),
+            recorded_order
+        );
     }
 }

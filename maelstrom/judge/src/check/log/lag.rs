@@ -8,16 +8,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::iteration::{ARRAY_MAP_MAX, rank};
-use super::parsed::{Key, Logs, ParsedHistory, Record};
+use super::iteration::{ARRAY_MAP_MAX, hash_order_key};
+use super::parsed::{Key, ParsedHistory, Record, RecordsByKey};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
 
-/// How far a process was behind the end of a key's log in one of its polls.
+/// The lag of one poll: how far the polling process was behind the end of a key's log.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct RealtimeLag {
-    /// When the poll began.
+    /// The start time of the poll.
     pub time: Duration,
     /// The process that polled.
     pub process: Process,
@@ -30,34 +30,35 @@ pub struct RealtimeLag {
 /// The lags of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lags {
-    /// The first ok poll with the greatest lag, or `None` if no process ever polled a key.
+    /// The first successful poll with the greatest lag, or `None` if no process ever polled a key.
     pub worst: Option<RealtimeLag>,
-    /// The time at which each ok poll began, and its greatest lag over all keys, in order of time.
+    /// The start time of each successful poll and its greatest lag over all keys, sorted by start
+    /// time.
     pub by_poll: Vec<(Duration, Duration)>,
 }
 
-/// Measures the lag of every ok poll.
+/// Measures the lag of every successful poll.
 pub(super) fn measure(parsed: &ParsedHistory) -> Lags {
     let mut by_poll = Vec::new();
-    let ends = log_ends(parsed);
+    let growth = log_growth(parsed);
     let mut processes: BTreeMap<Process, Positions> = BTreeMap::new();
     let mut worst: Option<(Duration, Duration, Process, Key)> = None;
     for op in parsed.ops.iter().filter(|op| op.kind == Kind::Ok) {
         let process = op.completion.process;
         let positions = processes.entry(process).or_default();
-        if let Some(keys) = &op.assigned {
+        if let Some(keys) = &op.assigned_keys {
             positions.assign(keys, parsed);
         } else if op.completion.f != "send" {
             positions.advance(&op.polls, parsed);
             let time = op.invocation.time;
             let mut max_poll_lag = Duration::ZERO;
-            for &(key, position) in &positions.in_order {
-                let lag = match ends[key].first_exceeded_at(position) {
-                    Some(since) => time.saturating_sub(since),
+            for &(key, position) in &positions.entries {
+                let lag = match growth[key].first_exceeded_at(position) {
+                    Some(behind_since) => time.saturating_sub(behind_since),
                     None => Duration::ZERO,
                 };
                 max_poll_lag = max_poll_lag.max(lag);
-                if worst.is_none_or(|(greatest, ..)| lag > greatest) {
+                if worst.is_none_or(|(max_lag, ..)| lag > max_lag) {
                     worst = Some((lag, time, process, key));
                 }
             }
@@ -89,35 +90,35 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     ])
 }
 
-/// Each offset that extended a log, with the time at which it was first observed. Both the offsets
-/// and the times are in ascending order.
+/// The growth of a log: each new highest offset, with the time at which it was first observed. Both
+/// the offsets and the times are in ascending order.
 #[derive(Clone, Default)]
-struct LogEnd(Vec<(i64, Duration)>);
+struct LogGrowth(Vec<(i64, Duration)>);
 
-impl LogEnd {
+impl LogGrowth {
     fn extend(&mut self, offset: i64, time: Duration) {
         if self.0.last().is_none_or(|(end, _)| offset > *end) {
             self.0.push((offset, time));
         }
     }
 
-    /// Returns when an offset above `position` was first known to exist.
+    /// Returns the time at which an offset above `position` was first observed.
     fn first_exceeded_at(&self, position: i64) -> Option<Duration> {
         let next = self.0.partition_point(|(end, _)| *end <= position);
         self.0.get(next).map(|(_, time)| *time)
     }
 }
 
-fn log_ends(parsed: &ParsedHistory) -> Vec<LogEnd> {
-    let mut ends = vec![LogEnd::default(); parsed.keys.len()];
+fn log_growth(parsed: &ParsedHistory) -> Vec<LogGrowth> {
+    let mut growth = vec![LogGrowth::default(); parsed.keys.len()];
     for op in parsed.ops.iter().filter(|op| op.kind != Kind::Fail) {
         for (key, records) in op.sends.iter().chain(&op.polls) {
             if let Some(offset) = max_offset(records) {
-                ends[*key].extend(offset, op.completion.time);
+                growth[*key].extend(offset, op.completion.time);
             }
         }
     }
-    ends
+    growth
 }
 
 fn max_offset(records: &[Record]) -> Option<i64> {
@@ -128,51 +129,51 @@ fn max_offset(records: &[Record]) -> Option<i64> {
 #[derive(Default)]
 struct Positions {
     /// The positions in Maelstrom's iteration order, which breaks ties between equal lags.
-    in_order: Vec<(Key, i64)>,
-    at: BTreeMap<Key, usize>,
+    entries: Vec<(Key, i64)>,
+    /// The index of each key in `entries`.
+    index_by_key: BTreeMap<Key, usize>,
 }
 
 impl Positions {
-    /// Keeps the positions of the keys that remain assigned. New keys start before their first
-    /// message.
+    /// Keeps the positions of the keys that remain assigned. Newly assigned keys start at -1.
     fn assign(&mut self, keys: &[Key], parsed: &ParsedHistory) {
         let previous = std::mem::take(self);
         for &key in keys {
             let position = previous
-                .at
+                .index_by_key
                 .get(&key)
-                .map_or(-1, |&at| previous.in_order[at].1);
-            self.raise(key, position);
+                .map_or(-1, |&index| previous.entries[index].1);
+            self.raise_position(key, position);
         }
         self.reorder(parsed);
     }
 
-    /// Advances the positions past the messages of a poll, including keys that are not assigned.
-    fn advance(&mut self, polls: &Logs, parsed: &ParsedHistory) {
-        let keys = self.in_order.len();
+    /// Advances the position of every polled key, even if the key is not assigned.
+    fn advance(&mut self, polls: &RecordsByKey, parsed: &ParsedHistory) {
+        let previous_len = self.entries.len();
         for (key, records) in polls {
-            self.raise(*key, max_offset(records).unwrap_or(-1));
+            self.raise_position(*key, max_offset(records).unwrap_or(-1));
         }
-        if self.in_order.len() > keys {
+        if self.entries.len() > previous_len {
             self.reorder(parsed);
         }
     }
 
-    fn raise(&mut self, key: Key, offset: i64) {
-        let at = *self.at.entry(key).or_insert(self.in_order.len());
-        match self.in_order.get_mut(at) {
+    fn raise_position(&mut self, key: Key, offset: i64) {
+        let index = *self.index_by_key.entry(key).or_insert(self.entries.len());
+        match self.entries.get_mut(index) {
             Some((_, position)) => *position = offset.max(*position),
-            None => self.in_order.push((key, offset)),
+            None => self.entries.push((key, offset)),
         }
     }
 
     /// Switches from insertion order to hash order once the map is large, as Clojure does.
     fn reorder(&mut self, parsed: &ParsedHistory) {
-        if self.in_order.len() > ARRAY_MAP_MAX {
-            self.in_order
-                .sort_by_cached_key(|(key, _)| rank(parsed.key(*key)));
-            let keys = self.in_order.iter().enumerate();
-            self.at = keys.map(|(at, (key, _))| (*key, at)).collect();
+        if self.entries.len() > ARRAY_MAP_MAX {
+            self.entries
+                .sort_by_cached_key(|(key, _)| hash_order_key(parsed.key(*key)));
+            let keys = self.entries.iter().enumerate();
+            self.index_by_key = keys.map(|(index, (key, _))| (*key, index)).collect();
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The checker of the kafka workload. It checks that logs keep all acknowledged messages in a
+//! The checker for the `kafka` workload. It verifies that logs keep all acknowledged messages in a
 //! single order, and that consumers see all of them.
 //!
-//! The central concept is the *version order*. Every committed send and every poll reveals which
-//! message is at which offset. Together they determine each key's log, and each operation is then
-//! checked against that log:
+//! Every committed send and every poll reveals which message is at which offset. From these
+//! observations, the checker reconstructs each key's log, which Jepsen calls the *version order*.
+//! It then checks each operation against that log:
 //!
 //! - A message must have one offset, and an offset must have one message.
 //! - A message is lost if consumers moved past it without seeing it.
@@ -13,9 +13,9 @@
 //! - A client that reads a log from the beginning in the final phase must receive all of it.
 //!
 //! The error types, their counts, the verdict and the treatment of undecidable cases match
-//! `jepsen.tests.kafka`, which Maelstrom uses. The exception is [`ErrorType::Unreached`]. Unlike in
-//! Jepsen, offsets may be arbitrarily sparse, because neither time nor memory grows with their
-//! size.
+//! `jepsen.tests.kafka`, which Maelstrom uses. Only [`ErrorType::Unreached`] has no counterpart in
+//! Jepsen. Unlike in Jepsen, offsets may be arbitrarily sparse, because neither time nor memory
+//! grows with the magnitude of the offsets.
 
 mod anomaly;
 mod charts;
@@ -36,10 +36,10 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use self::anomaly::Findings;
+use self::anomaly::Anomalies;
 use self::delivery::Phantom;
 use self::parsed::ParsedHistory;
-use self::report::{Explained, Report};
+use self::report::{ErrorSummary, Report};
 use super::{Analysis, Contradiction, Finding, VALID_IN_EDDY, Verdict};
 use crate::chart::Chart;
 use crate::edn::Value;
@@ -62,7 +62,7 @@ pub struct LogAnalysis {
     counterexample: Option<Counterexample>,
 }
 
-/// The messages of a log that demonstrate the first finding.
+/// The evidence for the first finding: the affected messages and their operations.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Counterexample {
@@ -70,7 +70,7 @@ pub struct Counterexample {
     pub key: Value,
     /// The affected messages.
     pub messages: Vec<Value>,
-    /// The history indices of the completions of the operations that sent and polled the messages.
+    /// The completion indices of the operations that sent and polled the messages.
     pub operations: Vec<usize>,
 }
 
@@ -126,28 +126,28 @@ impl Analysis for LogAnalysis {
     }
 
     fn charts(&self, history: &History) -> Vec<Chart> {
-        ParsedHistory::read(history, Rules::Jepsen)
-            .map_or(Vec::new(), |parsed| charts::draw(&parsed))
+        ParsedHistory::parse(history, Rules::Jepsen)
+            .map_or(Vec::new(), |parsed| charts::build_charts(&parsed))
     }
 }
 
 /// The reason why a history cannot be checked. Jepsen's analysis throws an exception in most of
 /// these cases.
-struct Undecided {
+struct Uncheckable {
     /// The value of `:error` in the results.
     error: Value,
     /// The error as a human-readable message.
     text: String,
 }
 
-impl Undecided {
+impl Uncheckable {
     fn new(
         name: &str,
         details: impl IntoIterator<Item = (&'static str, Value)>,
         text: String,
-    ) -> Undecided {
+    ) -> Uncheckable {
         let name = [("type", Value::keyword(name))];
-        Undecided {
+        Uncheckable {
             error: Value::map(details.into_iter().chain(name)),
             text,
         }
@@ -156,15 +156,15 @@ impl Undecided {
 
 /// Checks a history of `send`, `poll`, `assign` and `crash`.
 ///
-/// As in Maelstrom, the verdict is unknown if a poll returned a message that was never sent, or if
-/// a poll listed a key without messages and no message of that key is ever read. See
-/// [`VALID_IN_EDDY`] for the second case. The verdict is also unknown if clients sent the same
+/// As in Maelstrom, the verdict is unknown if a poll returned a message that was never sent. It is
+/// also unknown if a poll returned an empty list for a key and no poll ever returned a message for
+/// that key (see [`VALID_IN_EDDY`]). Finally, the verdict is unknown if clients sent the same
 /// message twice and the history shows a duplicate or an aborted read.
 pub fn check(history: &History) -> LogAnalysis {
     check_by(history, Rules::Jepsen)
 }
 
-/// How to treat the cases in which Jepsen's checker departs from the definitions of its anomalies.
+/// How to treat the cases in which Jepsen's checker deviates from its own anomaly definitions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Rules {
     /// Follow Jepsen, so that a node gets the same verdict as in Maelstrom.
@@ -176,7 +176,7 @@ pub(crate) enum Rules {
 
 /// Checks a history under the given rules.
 pub(crate) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
-    analyze(history, rules).unwrap_or_else(|Undecided { error, text }| LogAnalysis {
+    analyze(history, rules).unwrap_or_else(|Uncheckable { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
         errors: BTreeMap::new(),
         worst_lag: None,
@@ -207,29 +207,29 @@ fn phantom_analysis(phantom: &Phantom<'_>) -> LogAnalysis {
     }
 }
 
-fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
-    let parsed = &ParsedHistory::read(history, rules)?;
-    if let Some(phantom) = delivery::phantom(parsed) {
+fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> {
+    let parsed = &ParsedHistory::parse(history, rules)?;
+    if let Some(phantom) = delivery::find_phantom(parsed) {
         return match rules {
-            Rules::Jepsen => Err(phantom.undecided()),
+            Rules::Jepsen => Err(phantom.to_uncheckable()),
             Rules::Definition => Ok(phantom_analysis(&phantom)),
         };
     }
     let orders = &order::version_orders(parsed)?;
 
-    let mut findings = Findings::default();
-    order::find_conflicts(parsed, orders, &mut findings);
-    delivery::find_dirty_reads(parsed, &mut findings);
-    delivery::find_lost_writes(parsed, orders, &mut findings);
-    progress::find_jumps(parsed, orders, &mut findings);
-    cycle::find_cycles(parsed, &mut findings);
-    delivery::find_unseen(parsed, &mut findings);
-    reach::find_unreached(parsed, orders, &mut findings);
+    let mut anomalies = Anomalies::default();
+    order::find_conflicts(parsed, orders, &mut anomalies);
+    delivery::find_dirty_reads(parsed, &mut anomalies);
+    delivery::find_lost_writes(parsed, orders, &mut anomalies);
+    progress::find_jumps(parsed, orders, &mut anomalies);
+    cycle::find_cycles(parsed, &mut anomalies);
+    delivery::find_unseen(parsed, &mut anomalies);
+    reach::find_unreached(parsed, orders, &mut anomalies);
 
     let worst_lag = lag::measure(parsed).worst;
-    let errors = findings.counts();
+    let errors = anomalies.counts();
     // Messages are identified only by their values, so a repeated send can look like an anomaly.
-    if let Some((key, message)) = parsed.repeated
+    if let Some((key, message)) = parsed.first_repeated_send
         && (errors.contains_key(&ErrorType::Duplicate) || errors.contains_key(&ErrorType::G1a))
     {
         let (message, key) = (parsed.message(key, message), parsed.key(key));
@@ -237,44 +237,53 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Undecided> {
             "{message} was sent to key {key} more than once: only logs of unique messages can be checked"
         );
         let error = text.as_str().into();
-        return Err(Undecided { error, text });
+        return Err(Uncheckable { error, text });
     }
-    let invalid = errors.keys().any(|error| error.invalidates());
-    let crash = delivery::never_read_key(parsed).filter(|_| rules == Rules::Jepsen);
-    let verdict = match crash {
+    let is_invalid = errors.keys().any(|error| error.invalidates());
+    let jepsen_crash = delivery::find_never_read_key(parsed).filter(|_| rules == Rules::Jepsen);
+    let verdict = match jepsen_crash {
         Some(_) => Verdict::Unknown,
-        None => Verdict::from_valid(!invalid),
+        None => Verdict::from_valid(!is_invalid),
     };
     let report = Report { parsed, orders };
     let mut results = vec![
         ("valid?", verdict.to_edn()),
         ("worst-realtime-lag", lag::to_edn(worst_lag.as_ref())),
-        ("bad-error-types", names(&errors, ErrorType::invalidates)),
-        ("error-types", names(&errors, |_| true)),
+        (
+            "bad-error-types",
+            error_names(&errors, ErrorType::invalidates),
+        ),
+        ("error-types", error_names(&errors, |_| true)),
         ("info-txn-causes", info_causes(history)),
     ];
-    results.extend(report.entries(&findings));
-    let explained = report.explain(&findings);
-    let mut lines = Vec::from_iter(invalid.then(|| report::text(&explained)));
-    if let Some(Undecided { error, text }) = crash {
-        results.extend([("error", error), (VALID_IN_EDDY, (!invalid).into())]);
+    results.extend(report.entries(&anomalies));
+    let summaries = report.explain(&anomalies);
+    let mut lines = Vec::from_iter(is_invalid.then(|| report::format_summaries(&summaries)));
+    if let Some(Uncheckable { error, text }) = jepsen_crash {
+        results.extend([("error", error), (VALID_IN_EDDY, (!is_invalid).into())]);
         lines.push(text);
     }
     Ok(LogAnalysis {
         verdict,
         explanation: (!lines.is_empty()).then(|| lines.join("\n")),
-        counterexample: explained
+        counterexample: summaries
             .first()
             .and_then(|first| first.counterexample.clone()),
-        contradictions: explained.iter().map(Explained::contradiction).collect(),
-        findings: explained.into_iter().map(Explained::into_finding).collect(),
+        contradictions: summaries.iter().map(ErrorSummary::contradiction).collect(),
+        findings: summaries
+            .into_iter()
+            .map(ErrorSummary::into_finding)
+            .collect(),
         errors,
         worst_lag,
         results: Value::map(results),
     })
 }
 
-fn names(errors: &BTreeMap<ErrorType, usize>, is_included: impl Fn(ErrorType) -> bool) -> Value {
+fn error_names(
+    errors: &BTreeMap<ErrorType, usize>,
+    is_included: impl Fn(ErrorType) -> bool,
+) -> Value {
     let errors = errors.keys().filter(|error| is_included(**error));
     let mut names: Vec<&str> = errors.map(|error| error.name()).collect();
     names.sort();

@@ -1,29 +1,29 @@
 //! Reconstructs the version order of each key's log from all sends and polls.
 //!
-//! The *index* of an offset is its rank among the offsets of that key at which a message was seen.
-//! All comparisons use indices, so gaps between offsets are irrelevant. Offsets can even be
-//! timestamps.
+//! The *index* of an offset is its rank among all observed offsets of the same key. All comparisons
+//! use indices, so gaps between offsets are irrelevant. Offsets can even be timestamps.
 
-use super::Undecided;
-use super::anomaly::{ErrorType, FaultKind, Findings};
-use super::iteration::rank;
+use super::Uncheckable;
+use super::anomaly::{Anomalies, ErrorType, ViolationKind};
+use super::iteration::hash_order_key;
 use super::parsed::{Message, ParsedHistory};
 
 /// The log of one key.
 #[derive(Default)]
 pub(super) struct VersionOrder {
-    /// The offset at each index, ascending.
+    /// The offset at each index, in ascending order.
     pub(super) offsets: Vec<i64>,
     /// The messages seen at each index. A correct log has exactly one per index.
-    pub(super) seen: Vec<Vec<Message>>,
-    /// The message that represents each index. If several were seen there, one is chosen.
-    pub(super) chosen: Vec<Message>,
+    pub(super) messages_at: Vec<Vec<Message>>,
+    /// The message that represents each index. If several messages were seen at an index, only one
+    /// of them represents it.
+    pub(super) representative: Vec<Message>,
     /// For each message, the last index that it represents.
     index_of: Vec<Option<usize>>,
     /// For each message, the first index at which it was seen.
-    pub(super) first: Vec<Option<usize>>,
+    pub(super) first_index: Vec<Option<usize>>,
     /// For each message, the last index at which it was seen.
-    pub(super) last: Vec<Option<usize>>,
+    pub(super) last_index: Vec<Option<usize>>,
 }
 
 impl VersionOrder {
@@ -35,42 +35,43 @@ impl VersionOrder {
     }
 
     /// Returns the indices strictly between two messages.
-    pub(super) fn between(&self, from: Message, to: Message) -> std::ops::Range<usize> {
+    pub(super) fn indices_between(&self, from: Message, to: Message) -> std::ops::Range<usize> {
         match (self.index_of[from], self.index_of[to]) {
             (Some(from), Some(to)) if from < to => from + 1..to,
             _ => 0..0,
         }
     }
 
-    /// Returns the offset of the index that a message represents.
+    /// Returns the offset of a message, or `None` if the message does not represent any index.
     pub(super) fn offset_of(&self, message: Message) -> Option<i64> {
         self.index_of[message].map(|index| self.offsets[index])
     }
 
-    fn new(mut seen_at: Vec<(i64, Message)>, ranks: &[u64]) -> VersionOrder {
-        seen_at.sort();
-        seen_at.dedup();
+    fn new(mut observations: Vec<(i64, Message)>, sort_keys: &[u64]) -> VersionOrder {
+        observations.sort();
+        observations.dedup();
         let mut order = VersionOrder {
-            index_of: vec![None; ranks.len()],
-            first: vec![None; ranks.len()],
-            last: vec![None; ranks.len()],
+            index_of: vec![None; sort_keys.len()],
+            first_index: vec![None; sort_keys.len()],
+            last_index: vec![None; sort_keys.len()],
             ..VersionOrder::default()
         };
-        for at_offset in seen_at.chunk_by(|a, b| a.0 == b.0) {
+        for same_offset in observations.chunk_by(|a, b| a.0 == b.0) {
             let index = order.offsets.len();
-            let messages: Vec<Message> = at_offset.iter().map(|(_, message)| *message).collect();
+            let messages: Vec<Message> = same_offset.iter().map(|(_, message)| *message).collect();
             for &message in &messages {
-                order.first[message].get_or_insert(index);
-                order.last[message] = Some(index);
+                order.first_index[message].get_or_insert(index);
+                order.last_index[message] = Some(index);
             }
             // Choose the same message as Maelstrom, which takes the first element of a Clojure hash
             // set.
-            let chosen = messages.iter().copied().min_by_key(|&m| ranks[m]);
-            let chosen = chosen.expect("an offset is listed because a message was seen there");
-            order.index_of[chosen] = Some(index);
-            order.offsets.push(at_offset[0].0);
-            order.chosen.push(chosen);
-            order.seen.push(messages);
+            let representative = messages.iter().copied().min_by_key(|&m| sort_keys[m]);
+            let representative =
+                representative.expect("an offset is listed because a message was seen there");
+            order.index_of[representative] = Some(index);
+            order.offsets.push(same_offset[0].0);
+            order.representative.push(representative);
+            order.messages_at.push(messages);
         }
         order
     }
@@ -84,14 +85,14 @@ impl VersionOrder {
 /// # Errors
 ///
 /// Returns an error if a message was seen at a negative offset.
-pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>, Undecided> {
-    let mut seen_at: Vec<Vec<(i64, Message)>> = vec![Vec::new(); parsed.keys.len()];
+pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>, Uncheckable> {
+    let mut observations: Vec<Vec<(i64, Message)>> = vec![Vec::new(); parsed.keys.len()];
     // The last offset of each message. Messages nearly always reappear at the same offset, so this
     // avoids most duplicate entries.
     let messages = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
-    let mut latest: Vec<Vec<Option<i64>>> = messages.collect();
+    let mut latest_offsets: Vec<Vec<Option<i64>>> = messages.collect();
     for (id, op) in parsed.ops.iter().enumerate() {
-        let sends = if parsed.committed(id) {
+        let sends = if parsed.is_committed(id) {
             &*op.sends
         } else {
             &[]
@@ -105,18 +106,27 @@ pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>
                     let key = parsed.key(*key);
                     let text = format!("key {key} has offset {offset}; offsets start at 0");
                     let details = [("key", key.clone()), ("offset", offset.into())];
-                    return Err(Undecided::new("index-out-of-bounds", details, text));
+                    return Err(Uncheckable::new("index-out-of-bounds", details, text));
                 }
-                if latest[*key][record.message].replace(offset) != Some(offset) {
-                    seen_at[*key].push((offset, record.message));
+                if latest_offsets[*key][record.message].replace(offset) != Some(offset) {
+                    observations[*key].push((offset, record.message));
                 }
             }
         }
     }
-    let orders = parsed.keys.iter().zip(seen_at).map(|(key, seen_at)| {
-        let ranks: Vec<u64> = key.numbers.values.iter().map(|value| rank(value)).collect();
-        VersionOrder::new(seen_at, &ranks)
-    });
+    let orders = parsed
+        .keys
+        .iter()
+        .zip(observations)
+        .map(|(key, observations)| {
+            let sort_keys: Vec<u64> = key
+                .message_values
+                .values
+                .iter()
+                .map(|value| hash_order_key(value))
+                .collect();
+            VersionOrder::new(observations, &sort_keys)
+        });
     Ok(orders.collect())
 }
 
@@ -124,33 +134,34 @@ pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>
 pub(super) fn find_conflicts(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
-    findings: &mut Findings,
+    anomalies: &mut Anomalies,
 ) {
     for (key, order) in orders.iter().enumerate() {
         let writer = |message: &Message| parsed.writer(key, *message);
         let mut occurrences: Vec<(Message, i64)> = Vec::new();
-        for (index, (messages, offset)) in order.seen.iter().zip(&order.offsets).enumerate() {
+        for (index, (messages, offset)) in order.messages_at.iter().zip(&order.offsets).enumerate()
+        {
             if messages.len() > 1 {
                 let writers = messages.iter().map(writer).collect();
                 let (error, kind) = (
                     ErrorType::InconsistentOffsets,
-                    FaultKind::Conflict { index },
+                    ViolationKind::Conflict { index },
                 );
-                findings.add_fault(error, key, messages.clone(), writers, kind);
+                anomalies.add_violation(error, key, messages.clone(), writers, kind);
             }
             let messages = messages.iter().copied();
-            let duplicated = messages.filter(|&m| order.first[m] != order.last[m]);
+            let duplicated = messages.filter(|&m| order.first_index[m] != order.last_index[m]);
             occurrences.extend(duplicated.map(|message| (message, *offset)));
         }
         // The sort is stable, so the offsets of each message stay in ascending order.
         occurrences.sort_by_key(|(message, _)| *message);
         for occurrences in occurrences.chunk_by(|a, b| a.0 == b.0) {
             let message = occurrences[0].0;
-            let reader = parsed.keys[key].messages[message].read;
+            let reader = parsed.keys[key].messages[message].first_read;
             let ops = [writer(&message)].into_iter().chain(reader).collect();
             let offsets = occurrences.iter().map(|(_, offset)| *offset).collect();
-            let kind = FaultKind::Duplicate { offsets };
-            findings.add_fault(ErrorType::Duplicate, key, vec![message], ops, kind);
+            let kind = ViolationKind::Duplicate { offsets };
+            anomalies.add_violation(ErrorType::Duplicate, key, vec![message], ops, kind);
         }
     }
 }

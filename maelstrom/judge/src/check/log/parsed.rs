@@ -11,26 +11,26 @@ use crate::history::{Kind, Operation};
 
 /// A key, as an index into [`ParsedHistory::keys`].
 pub(super) type Key = usize;
-/// A message of one key, as an index into [`KeyFacts::messages`].
+/// A message of one key, as an index into [`KeyInfo::messages`].
 pub(super) type Message = usize;
 /// An operation, as an index into [`ParsedHistory::ops`].
 pub(super) type OpId = usize;
 
-/// A history's operations on logs, in the order of their completions.
+/// The log operations of a history, in completion order.
 #[derive(Default)]
 pub(super) struct ParsedHistory<'h> {
     pub(super) rules: Rules,
     pub(super) ops: Vec<LogOp<'h>>,
     /// The interned keys.
-    pub(super) numbers: Interner<'h>,
-    pub(super) keys: Vec<KeyFacts<'h>>,
-    /// Whether the history has any client operation, including operations that are not about logs.
+    pub(super) key_values: Interner<'h>,
+    pub(super) keys: Vec<KeyInfo<'h>>,
+    /// Whether the history has any client operation, even one that does not access a log.
     pub(super) has_operations: bool,
     /// The first message that clients sent more than once.
-    pub(super) repeated: Option<(Key, Message)>,
+    pub(super) first_repeated_send: Option<(Key, Message)>,
 }
 
-/// One client operation that concerns logs, from invocation to completion.
+/// A send, poll, transaction or assignment, with its invocation and completion.
 pub(super) struct LogOp<'h> {
     /// The invocation, or the completion if the history contains no invocation for it.
     pub(super) invocation: &'h Operation,
@@ -38,16 +38,16 @@ pub(super) struct LogOp<'h> {
     pub(super) completion: &'h Operation,
     /// `Ok`, `Fail` or `Info`. An operation that never completed is `Info`.
     pub(super) kind: Kind,
-    /// For an assignment, the only keys that the process polls from now on.
-    pub(super) assigned: Option<Box<[Key]>>,
+    /// The keys that the process polls from now on, or `None` if this is not an assignment.
+    pub(super) assigned_keys: Option<Box<[Key]>>,
     /// The messages that the operation sent.
-    pub(super) sends: Logs,
+    pub(super) sends: RecordsByKey,
     /// The messages that the operation polled, in the order of the reply.
-    pub(super) polls: Logs,
+    pub(super) polls: RecordsByKey,
 }
 
 /// The messages that one operation sent or polled, grouped by key.
-pub(super) type Logs = Vec<(Key, Vec<Record>)>;
+pub(super) type RecordsByKey = Vec<(Key, Vec<Record>)>;
 
 /// A message and its offset, as observed by one operation.
 #[derive(Clone, Copy)]
@@ -57,54 +57,55 @@ pub(super) struct Record {
     pub(super) message: Message,
 }
 
-/// Facts about a key, collected from the whole history.
+/// Information about a key, collected from the whole history.
 #[derive(Default)]
-pub(super) struct KeyFacts<'h> {
+pub(super) struct KeyInfo<'h> {
     /// The interned messages.
-    pub(super) numbers: Interner<'h>,
-    pub(super) messages: Vec<MessageFacts>,
-    /// The first ok poll that lists the key, with or without messages.
-    pub(super) polled: Option<OpId>,
+    pub(super) message_values: Interner<'h>,
+    pub(super) messages: Vec<MessageInfo>,
+    /// The first successful poll that lists the key, with or without messages.
+    pub(super) first_poll: Option<OpId>,
 }
 
-/// Facts about a message, collected from the whole history.
+/// Information about a message, collected from the whole history.
 #[derive(Clone, Default)]
-pub(super) struct MessageFacts {
+pub(super) struct MessageInfo {
     /// The last operation that sent the message.
     pub(super) writer: Option<OpId>,
     /// Whether any send of the message failed.
-    pub(super) failed: bool,
+    pub(super) has_failed_send: bool,
     /// The first acknowledged send of the message.
-    pub(super) acknowledged: Option<OpId>,
-    /// The first ok poll that returned the message.
-    pub(super) read: Option<OpId>,
+    pub(super) first_ack: Option<OpId>,
+    /// The first successful poll that returned the message.
+    pub(super) first_read: Option<OpId>,
 }
 
 impl<'h> ParsedHistory<'h> {
-    /// Derives the facts about keys and messages from the operations.
-    pub(super) fn gather_facts(&mut self) {
+    /// Fills in the per-key and per-message information from the operations.
+    pub(super) fn build_indexes(&mut self) {
         for key in &mut self.keys {
-            key.messages = vec![MessageFacts::default(); key.numbers.values.len()];
+            key.messages = vec![MessageInfo::default(); key.message_values.values.len()];
         }
         for (id, op) in self.ops.iter().enumerate() {
             for (key, records) in &op.sends {
                 for record in records {
-                    let facts = &mut self.keys[*key].messages[record.message];
-                    if facts.writer.replace(id).is_some() {
-                        self.repeated.get_or_insert((*key, record.message));
+                    let info = &mut self.keys[*key].messages[record.message];
+                    if info.writer.replace(id).is_some() {
+                        self.first_repeated_send
+                            .get_or_insert((*key, record.message));
                     }
-                    facts.failed |= op.kind == Kind::Fail;
+                    info.has_failed_send |= op.kind == Kind::Fail;
                     if op.kind == Kind::Ok {
-                        facts.acknowledged.get_or_insert(id);
+                        info.first_ack.get_or_insert(id);
                     }
                 }
             }
             for (key, records) in &op.polls {
                 let key = &mut self.keys[*key];
                 if op.kind == Kind::Ok {
-                    key.polled.get_or_insert(id);
+                    key.first_poll.get_or_insert(id);
                     for record in records {
-                        key.messages[record.message].read.get_or_insert(id);
+                        key.messages[record.message].first_read.get_or_insert(id);
                     }
                 }
             }
@@ -113,12 +114,12 @@ impl<'h> ParsedHistory<'h> {
 
     /// Returns the value of a key.
     pub(super) fn key(&self, key: Key) -> &'h Value {
-        self.numbers.values[key]
+        self.key_values.values[key]
     }
 
     /// Returns the value of a message.
     pub(super) fn message(&self, key: Key, message: Message) -> &'h Value {
-        self.keys[key].numbers.values[message]
+        self.keys[key].message_values.values[message]
     }
 
     /// Returns the last operation that sent a message.
@@ -127,9 +128,9 @@ impl<'h> ParsedHistory<'h> {
         writer.expect("histories with phantom messages are rejected earlier")
     }
 
-    /// Returns whether an operation's sends took effect. They did if the operation was
+    /// Returns whether an operation's sends took effect. This is the case if the operation was
     /// acknowledged, or if its outcome is unknown but one of its messages was read.
-    pub(super) fn committed(&self, op: OpId) -> bool {
+    pub(super) fn is_committed(&self, op: OpId) -> bool {
         let op = &self.ops[op];
         match op.kind {
             Kind::Ok => true,
@@ -137,7 +138,7 @@ impl<'h> ParsedHistory<'h> {
                 let messages = &self.keys[*key].messages;
                 records
                     .iter()
-                    .any(|record| messages[record.message].read.is_some())
+                    .any(|record| messages[record.message].first_read.is_some())
             }),
             Kind::Invoke | Kind::Fail => false,
         }
@@ -147,12 +148,11 @@ impl<'h> ParsedHistory<'h> {
 impl LogOp<'_> {
     /// Returns whether the operation sends or polls, which makes it a node of the dependency graph.
     pub(super) fn is_transaction(&self) -> bool {
-        self.assigned.is_none()
+        self.assigned_keys.is_none()
     }
 
-    /// Returns whether this is an assignment after which the process reads each log from the
-    /// beginning.
-    pub(super) fn seeks(&self) -> bool {
+    /// Returns whether this is an assignment that rewinds the process to the beginning of each log.
+    pub(super) fn seeks_to_beginning(&self) -> bool {
         let mut fields = self.invocation.extra.iter();
         fields.any(|(name, value)| *name == "seek-to-beginning?" && *value == Value::Bool(true))
     }

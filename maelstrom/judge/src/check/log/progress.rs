@@ -1,22 +1,22 @@
 //! Checks that processes move through a log one message at a time, without going backward or
 //! skipping messages.
 //!
-//! It compares consecutive messages within one poll, and the last message of a process's poll with
-//! the first message of its next poll. It does the same for sends. Messages whose position in the
-//! log is unknown are ignored.
+//! The check compares consecutive messages within each poll. It also compares the last message of a
+//! poll with the first message of the same process's next poll. Sends are checked in the same way.
+//! Messages whose position in the log is unknown are ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rules;
-use super::anomaly::{ErrorType, FaultKind, Findings};
+use super::anomaly::{Anomalies, ErrorType, ViolationKind};
 use super::order::VersionOrder;
-use super::parsed::{Key, LogOp, Logs, Message, OpId, ParsedHistory, Record};
+use super::parsed::{Key, LogOp, Message, OpId, ParsedHistory, Record, RecordsByKey};
 use crate::history::{Kind, Process};
 
 /// The rules for one kind of progress through a log: polling or sending.
-struct Progress {
-    /// The messages of an operation, by key.
-    messages: for<'s> fn(&'s LogOp<'_>) -> &'s Logs,
+struct ProgressRules {
+    /// Returns the messages of an operation, grouped by key.
+    messages: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey,
     /// Whether an operation with this outcome advances its process's position.
     advances_position: fn(Kind) -> bool,
     /// Whether an assignment can reset a process's position.
@@ -31,7 +31,7 @@ struct JumpErrors {
     nonmonotonic: ErrorType,
 }
 
-const POLLS: Progress = Progress {
+const POLL_RULES: ProgressRules = ProgressRules {
     messages: |op| &op.polls,
     advances_position: |kind| kind == Kind::Ok,
     is_reset_by_assignment: true,
@@ -45,7 +45,7 @@ const POLLS: Progress = Progress {
     },
 };
 
-const SENDS: Progress = Progress {
+const SEND_RULES: ProgressRules = ProgressRules {
     messages: |op| &op.sends,
     advances_position: |kind| kind != Kind::Fail,
     is_reset_by_assignment: false,
@@ -65,24 +65,28 @@ const SENDS: Progress = Progress {
 type Position = (OpId, Option<Message>);
 
 /// Finds skipped messages and backward steps, both within and between operations.
-pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findings: &mut Findings) {
+pub(super) fn find_jumps(
+    parsed: &ParsedHistory,
+    orders: &[VersionOrder],
+    anomalies: &mut Anomalies,
+) {
     let is_jepsen = parsed.rules == Rules::Jepsen;
-    for progress in [POLLS, SENDS] {
+    for progress in [POLL_RULES, SEND_RULES] {
         let mut processes: BTreeMap<Process, BTreeMap<Key, Position>> = BTreeMap::new();
         for (id, op) in parsed.ops.iter().enumerate() {
             let positions = processes.entry(op.completion.process).or_default();
             // After an assignment that may have taken effect, a process keeps only the positions of
             // the assigned keys.
-            if let Some(keys) = &op.assigned
+            if let Some(keys) = &op.assigned_keys
                 && op.kind != Kind::Fail
                 && (progress.is_reset_by_assignment || is_jepsen)
             {
-                let is_kept = is_jepsen || !op.seeks();
-                let keys: BTreeSet<&Key> = keys.iter().filter(|_| is_kept).collect();
+                let keeps_positions = is_jepsen || !op.seeks_to_beginning();
+                let keys: BTreeSet<&Key> = keys.iter().filter(|_| keeps_positions).collect();
                 positions.retain(|key, _| keys.contains(key));
             }
             for (key, records) in (progress.messages)(op) {
-                let mut compare = |from: Position, to: Position, errors: &JumpErrors| {
+                let mut check_step = |from: Position, to: Position, errors: &JumpErrors| {
                     let (Some(previous), Some(next)) = (from.1, to.1) else {
                         return;
                     };
@@ -94,12 +98,18 @@ pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findin
                     };
                     if let (Some(error), Some(delta)) = (error, delta) {
                         let (messages, ops) = (vec![previous, next], vec![from.0, to.0]);
-                        findings.add_fault(error, *key, messages, ops, FaultKind::Jump { delta });
+                        anomalies.add_violation(
+                            error,
+                            *key,
+                            messages,
+                            ops,
+                            ViolationKind::Jump { delta },
+                        );
                     }
                 };
                 let position_of = |record: &Record| (id, Some(record.message));
                 for pair in records.windows(2) {
-                    compare(
+                    check_step(
                         position_of(&pair[0]),
                         position_of(&pair[1]),
                         &progress.within_operation,
@@ -110,12 +120,12 @@ pub(super) fn find_jumps(parsed: &ParsedHistory, orders: &[VersionOrder], findin
                 if !(progress.advances_position)(op.kind) {
                     continue;
                 }
-                if let Some(before) = positions.get(key) {
-                    compare(*before, first, &progress.between_operations);
+                if let Some(previous_position) = positions.get(key) {
+                    check_step(*previous_position, first, &progress.between_operations);
                 }
                 // In Jepsen, an empty poll or an indeterminate send also replaces the position.
-                // Jepsen therefore misses a jump across such an operation, and reports a send that
-                // took effect late as an error.
+                // Jepsen therefore misses a jump across such an operation, and reports a false
+                // anomaly if a send takes effect late.
                 if is_jepsen || (op.kind == Kind::Ok && !records.is_empty()) {
                     positions.insert(*key, last);
                 }

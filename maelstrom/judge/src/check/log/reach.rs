@@ -6,16 +6,16 @@
 
 use std::collections::BTreeMap;
 
-use super::anomaly::{ErrorType, FaultKind, Findings};
+use super::anomaly::{Anomalies, ErrorType, ViolationKind};
 use super::order::VersionOrder;
 use super::parsed::{Key, Message, OpId, ParsedHistory};
 use crate::history::{Kind, Process};
 
 /// The number of consecutive empty polls after which a reader is assumed to have read all of its
 /// node's messages.
-const EMPTY_POLLS: usize = 3;
+const EMPTY_POLLS_MIN: usize = 3;
 
-/// A process that reads from the beginning.
+/// A process that reads the logs from the beginning.
 struct Reader {
     /// The assignment that moved the reader to the beginning.
     assignment: OpId,
@@ -26,19 +26,19 @@ struct Reader {
     last_poll: OpId,
 }
 
-/// Finds the messages that a final reader did not receive, although they were acknowledged before
-/// that reader started.
+/// Finds messages that were acknowledged before a final-phase reader started, but that the reader
+/// never received.
 pub(super) fn find_unreached(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],
-    findings: &mut Findings,
+    anomalies: &mut Anomalies,
 ) {
     let mut readers: BTreeMap<Process, Reader> = BTreeMap::new();
     for (id, op) in parsed.ops.iter().enumerate() {
         let process = op.completion.process;
-        if let Some(keys) = &op.assigned {
+        if let Some(keys) = &op.assigned_keys {
             readers.remove(&process);
-            if op.kind == Kind::Ok && op.seeks() {
+            if op.kind == Kind::Ok && op.seeks_to_beginning() {
                 let reader = Reader {
                     assignment: id,
                     positions: keys.iter().map(|key| (*key, None)).collect(),
@@ -56,15 +56,15 @@ pub(super) fn find_unreached(
             for (key, records) in &op.polls {
                 if let Some(last) = records.last() {
                     reader.empty_polls = 0;
-                    let index = orders[*key].last[last.message];
+                    let index = orders[*key].last_index[last.message];
                     reader.positions.insert(*key, index);
                 }
             }
         }
     }
     for reader in readers.values() {
-        if reader.empty_polls >= EMPTY_POLLS {
-            reader.find_missing(parsed, orders, findings);
+        if reader.empty_polls >= EMPTY_POLLS_MIN {
+            reader.find_missing(parsed, orders, anomalies);
         }
     }
 }
@@ -74,26 +74,28 @@ impl Reader {
         &self,
         parsed: &ParsedHistory,
         orders: &[VersionOrder],
-        findings: &mut Findings,
+        anomalies: &mut Anomalies,
     ) {
         let assignment = &parsed.ops[self.assignment];
         for (&key, &position) in &self.positions {
-            let (facts, order) = (&parsed.keys[key].messages, &orders[key]);
+            let (info, order) = (&parsed.keys[key].messages, &orders[key]);
             let writer = |message: Message| parsed.writer(key, message);
             let is_missing = |&message: &Message| {
                 let was_acknowledged = parsed.ops[writer(message)].precedes(assignment);
-                facts[message].read.is_some() && was_acknowledged && order.first[message] > position
+                info[message].first_read.is_some()
+                    && was_acknowledged
+                    && order.first_index[message] > position
             };
-            let mut messages: Vec<Message> = (0..facts.len()).filter(is_missing).collect();
-            messages.sort_by_key(|&message| order.first[message]);
+            let mut messages: Vec<Message> = (0..info.len()).filter(is_missing).collect();
+            messages.sort_by_key(|&message| order.first_index[message]);
             if let Some(&first) = messages.first() {
                 let ops = vec![writer(first), self.last_poll];
-                findings.add_fault(
+                anomalies.add_violation(
                     ErrorType::Unreached,
                     key,
                     messages,
                     ops,
-                    FaultKind::Unreached,
+                    ViolationKind::Unreached,
                 );
             }
         }

@@ -1,7 +1,7 @@
-//! Parses the values of a history's operations into numbered keys and messages.
+//! Parses the values of a history's operations into interned keys and messages.
 
-use super::parsed::{Key, KeyFacts, LogOp, Logs, ParsedHistory, Record};
-use super::{Rules, Undecided};
+use super::parsed::{Key, KeyInfo, LogOp, ParsedHistory, Record, RecordsByKey};
+use super::{Rules, Uncheckable};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
@@ -16,64 +16,69 @@ impl<'h> ParsedHistory<'h> {
     /// # Errors
     ///
     /// Returns an error that names the first operation whose value is malformed.
-    pub(super) fn read(history: &'h History, rules: Rules) -> Result<ParsedHistory<'h>, Undecided> {
+    pub(super) fn parse(
+        history: &'h History,
+        rules: Rules,
+    ) -> Result<ParsedHistory<'h>, Uncheckable> {
         let mut parsed = ParsedHistory {
             rules,
             ..ParsedHistory::default()
         };
         for operation in history.clients().filter(|op| op.kind != Kind::Invoke) {
             let invocation = history.invocation(operation).unwrap_or(operation);
-            parsed.add(invocation, operation, operation.kind)?;
+            parsed.add_operation(invocation, operation, operation.kind)?;
         }
         // Treat an operation that never completed as `info`, because it may have taken effect.
         for (invocation, completion) in history.pairs() {
             if completion.is_none() {
-                parsed.add(invocation, invocation, Kind::Info)?;
+                parsed.add_operation(invocation, invocation, Kind::Info)?;
             }
         }
         parsed.has_operations = history.clients().next().is_some();
-        parsed.gather_facts();
+        parsed.build_indexes();
         Ok(parsed)
     }
 
-    fn add(
+    fn add_operation(
         &mut self,
         invocation: &'h Operation,
         completion: &'h Operation,
         kind: Kind,
-    ) -> Result<(), Undecided> {
+    ) -> Result<(), Uncheckable> {
         // A completion without a response may omit the request's value.
         let value = if completion.value.is_nil() && kind != Kind::Ok {
             &invocation.value
         } else {
             &completion.value
         };
-        let read = match &*completion.f {
+        let fields = match &*completion.f {
             "assign" => items(value).map(|keys| {
-                let keys = keys.iter().map(|key| self.number(key)).collect();
-                (Some(keys), Logs::new(), Logs::new())
+                let keys = keys.iter().map(|key| self.intern_key(key)).collect();
+                (Some(keys), RecordsByKey::new(), RecordsByKey::new())
             }),
             // After these operations, a consumer may resume at any offset.
-            "subscribe" | "crash" if self.rules == Rules::Definition => {
-                Some((Some(Box::default()), Logs::new(), Logs::new()))
-            }
+            "subscribe" | "crash" if self.rules == Rules::Definition => Some((
+                Some(Box::default()),
+                RecordsByKey::new(),
+                RecordsByKey::new(),
+            )),
             f if is_transactional(f) => self
-                .transaction(value)
+                .parse_transaction(value)
                 .map(|(sends, polls)| (None, sends, polls)),
             _ => return Ok(()),
         };
-        let (assigned, sends, polls) = read.ok_or_else(|| {
+        let (assigned_keys, sends, polls) = fields.ok_or_else(|| {
             let op = completion.index;
             let text = format!(
                 "operation {op} has a value that is neither sends and polls nor a list of keys, so the history cannot be checked"
             );
-            Undecided::new("malformed-operation", [("index", op.into())], text)
+            Uncheckable::new("malformed-operation", [("index", op.into())], text)
         })?;
         self.ops.push(LogOp {
             invocation,
             completion,
             kind,
-            assigned,
+            assigned_keys,
             sends,
             polls,
         });
@@ -81,42 +86,43 @@ impl<'h> ParsedHistory<'h> {
     }
 
     /// Parses a transaction into its sends and its polls.
-    fn transaction(&mut self, value: &'h Value) -> Option<(Logs, Logs)> {
-        let (mut sends, mut polls) = (Logs::new(), Logs::new());
-        for mop in items(value)? {
-            match mop.as_seq()? {
+    fn parse_transaction(&mut self, value: &'h Value) -> Option<(RecordsByKey, RecordsByKey)> {
+        let (mut sends, mut polls) = (RecordsByKey::new(), RecordsByKey::new());
+        for micro_op in items(value)? {
+            match micro_op.as_seq()? {
                 [f, key, argument] if f.as_keyword() == Some("send") => {
-                    let key = self.number(key);
+                    let key = self.intern_key(key);
                     let record = match argument {
-                        Value::Vector(pair) => self.record(key, pair)?,
+                        Value::Vector(pair) => self.parse_record(key, pair)?,
                         message => Record {
                             offset: None,
-                            message: self.keys[key].numbers.of(message),
+                            message: self.keys[key].message_values.intern(message),
                         },
                     };
-                    records_of(&mut sends, key).push(record);
+                    records_mut(&mut sends, key).push(record);
                 }
                 [f] if f.as_keyword() == Some("poll") => {}
                 [f, logs] if f.as_keyword() == Some("poll") => {
                     if logs.is_nil() {
                         continue;
                     }
-                    let first = polls.is_empty();
+                    let is_first_poll = polls.is_empty();
                     let logs = logs.as_map()?;
-                    if first {
+                    if is_first_poll {
                         polls.reserve_exact(logs.len());
                     }
                     for (key, pairs) in logs {
-                        let key = self.number(key);
+                        let key = self.intern_key(key);
                         let records = items(pairs)?
                             .iter()
-                            .map(|pair| self.record(key, pair.as_seq()?))
+                            .map(|pair| self.parse_record(key, pair.as_seq()?))
                             .collect::<Option<Vec<Record>>>()?;
-                        // The keys of one poll are distinct and can number thousands, so avoid the
-                        // linear search.
-                        match first {
-                            true => polls.push((key, records)),
-                            false => records_of(&mut polls, key).extend(records),
+                        // A poll can have thousands of keys. They are distinct, so the first poll
+                        // can skip the linear search in `records_mut`.
+                        if is_first_poll {
+                            polls.push((key, records));
+                        } else {
+                            records_mut(&mut polls, key).extend(records);
                         }
                     }
                 }
@@ -126,20 +132,20 @@ impl<'h> ParsedHistory<'h> {
         Some((sends, polls))
     }
 
-    fn record(&mut self, key: Key, pair: &'h [Value]) -> Option<Record> {
+    fn parse_record(&mut self, key: Key, pair: &'h [Value]) -> Option<Record> {
         let [offset, message] = pair else { return None };
         let offset = match offset {
             Value::Nil => None,
             offset => Some(offset.as_int()?),
         };
-        let message = self.keys[key].numbers.of(message);
+        let message = self.keys[key].message_values.intern(message);
         Some(Record { offset, message })
     }
 
-    fn number(&mut self, key: &'h Value) -> Key {
-        let number = self.numbers.of(key);
+    fn intern_key(&mut self, key: &'h Value) -> Key {
+        let number = self.key_values.intern(key);
         if number == self.keys.len() {
-            self.keys.push(KeyFacts::default());
+            self.keys.push(KeyInfo::default());
         }
         number
     }
@@ -155,9 +161,9 @@ fn items(value: &Value) -> Option<&[Value]> {
 
 /// Returns the records of a key, and creates an empty list if necessary. A key that appears twice
 /// in a transaction has a single list.
-fn records_of(logs: &mut Logs, key: Key) -> &mut Vec<Record> {
-    let at = logs.iter().position(|(k, _)| *k == key);
-    let at = at.unwrap_or_else(|| {
+fn records_mut(logs: &mut RecordsByKey, key: Key) -> &mut Vec<Record> {
+    let index = logs.iter().position(|(k, _)| *k == key);
+    let index = index.unwrap_or_else(|| {
         // Save memory: most operations have a single record, and there may be a million operations.
         if logs.is_empty() {
             logs.reserve_exact(1);
@@ -165,5 +171,5 @@ fn records_of(logs: &mut Logs, key: Key) -> &mut Vec<Record> {
         logs.push((key, Vec::with_capacity(1)));
         logs.len() - 1
     });
-    &mut logs[at].1
+    &mut logs[index].1
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Counterexample;
-use super::anomaly::{Anomaly, ErrorType, Fault, FaultKind, Findings};
+use super::anomaly::{Anomalies, Anomaly, ErrorType, Violation, ViolationKind};
 use super::cycle::Edge;
 use super::order::VersionOrder;
 use super::parsed::{Key, Message, OpId, ParsedHistory};
@@ -11,12 +11,13 @@ use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// The maximum number of examples per error type. The first limit is for one-line examples, and the
-/// second for examples that contain whole operations.
+/// The maximum number of one-line examples per error type.
 const SHORT_EXAMPLES_MAX: usize = 32;
+/// The maximum number of examples per error type if the examples contain whole operations.
 const LONG_EXAMPLES_MAX: usize = 8;
 
-/// If an operation polled more messages than this, only those near the affected messages are shown.
+/// If an operation polled more messages than this, the results show only the affected messages and
+/// their neighbors.
 const POLLED_MAX: usize = 1000;
 /// The number of messages shown before and after an affected message.
 const CONTEXT_MESSAGES: usize = 8;
@@ -24,39 +25,41 @@ const CONTEXT_MESSAGES: usize = 8;
 /// The maximum length of a list in an explanation or a counterexample.
 const LISTED_MAX: usize = 8;
 
-/// A type of error that occurred, with the explanation of its first anomaly.
-pub(super) struct Explained {
+/// A summary of all errors of one type, with an explanation of the first occurrence.
+pub(super) struct ErrorSummary {
     error: ErrorType,
     /// The number of errors.
     count: usize,
     /// The keys on which the errors occur.
     keys: BTreeSet<Key>,
     text: String,
-    /// The completions of the operations that prove the first anomaly.
+    /// The completion indices of the operations that prove the first anomaly.
     operations: Vec<usize>,
     /// The affected messages, if the anomaly concerns a single log.
     pub(super) counterexample: Option<Counterexample>,
 }
 
-impl Explained {
+impl ErrorSummary {
     pub(super) fn contradiction(&self) -> Contradiction {
         let operations = self.operations.clone();
-        let found = Contradiction::new(self.error.name(), self.text.clone(), operations);
-        let log = self.counterexample.clone();
-        let (key, messages) = log.map(|log| (log.key, log.messages)).unzip();
-        found.about(self.error.flaw(), key, messages.unwrap_or_default())
+        let contradiction = Contradiction::new(self.error.name(), self.text.clone(), operations);
+        let counterexample = self.counterexample.clone();
+        let (key, messages) = counterexample
+            .map(|counterexample| (counterexample.key, counterexample.messages))
+            .unzip();
+        contradiction.about(self.error.flaw(), key, messages.unwrap_or_default())
     }
 
     pub(super) fn into_finding(self) -> Finding {
-        Finding::new(self.error.name(), self.line(), self.operations)
+        Finding::new(self.error.name(), self.summary_line(), self.operations)
     }
 
-    fn line(&self) -> String {
+    fn summary_line(&self) -> String {
         format!("{} ({}): {}", self.error.name(), self.count, self.text)
     }
 
-    /// Returns whether this error occurs only on keys on which `other` occurs too.
-    fn is_part_of(&self, other: &Explained) -> bool {
+    /// Returns whether this error has keys and all of them are also affected by `other`.
+    fn is_symptom_of(&self, other: &ErrorSummary) -> bool {
         !self.keys.is_empty() && self.keys.is_subset(&other.keys)
     }
 }
@@ -64,23 +67,24 @@ impl Explained {
 /// Returns the explanation, which starts with a line for the first error type. Each further type
 /// gets its own line if it affects additional keys. The remaining types are assumed to be symptoms
 /// of the same bug, and share one line.
-pub(super) fn text(found: &[Explained]) -> String {
-    let Some((root, rest)) = found.split_first() else {
+pub(super) fn format_summaries(summaries: &[ErrorSummary]) -> String {
+    let Some((root_cause, rest)) = summaries.split_first() else {
         return String::new();
     };
-    let (symptoms, independent): (Vec<_>, Vec<_>) =
-        rest.iter().partition(|error| error.is_part_of(root));
-    let mut lines = vec![root.line()];
+    let (symptoms, independent): (Vec<_>, Vec<_>) = rest
+        .iter()
+        .partition(|summary| summary.is_symptom_of(root_cause));
+    let mut lines = vec![root_cause.summary_line()];
     if !symptoms.is_empty() {
         let names = symptoms
             .iter()
-            .map(|error| format!("{} ({})", error.error.name(), error.count));
+            .map(|summary| format!("{} ({})", summary.error.name(), summary.count));
         lines.push(format!(
             "The same keys also show {}: most likely a consequence of the same bug",
-            list(names)
+            format_list(names)
         ));
     }
-    lines.extend(independent.into_iter().map(Explained::line));
+    lines.extend(independent.into_iter().map(ErrorSummary::summary_line));
     lines.join("\n")
 }
 
@@ -91,9 +95,9 @@ pub(super) struct Report<'a, 'h> {
 }
 
 impl Report<'_, '_> {
-    /// Returns the results entry of each error type, with its count and its most informative
-    /// examples.
-    pub(super) fn entries(&self, findings: &Findings) -> Vec<(&'static str, Value)> {
+    /// Returns one entry of the results map per error type. An entry contains the error count and
+    /// the most informative examples.
+    pub(super) fn entries(&self, by_type: &Anomalies) -> Vec<(&'static str, Value)> {
         let entry = |(error, anomalies): (&ErrorType, &Vec<Anomaly>)| {
             let edn = |anomaly: &Anomaly| self.describe(*error, anomaly).0;
             let entry = match &anomalies[0] {
@@ -109,22 +113,22 @@ impl Report<'_, '_> {
             };
             (error.name(), entry)
         };
-        findings.0.iter().map(entry).collect()
+        by_type.0.iter().map(entry).collect()
     }
 
     /// Explains the error types that make the run invalid. Likely causes come before their
     /// consequences.
-    pub(super) fn explain(&self, findings: &Findings) -> Vec<Explained> {
-        let mut counts: Vec<(ErrorType, usize)> = findings.counts().into_iter().collect();
+    pub(super) fn explain(&self, by_type: &Anomalies) -> Vec<ErrorSummary> {
+        let mut counts: Vec<(ErrorType, usize)> = by_type.counts().into_iter().collect();
         counts.retain(|(error, _)| error.invalidates());
         counts.sort_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
-        let explained = counts.into_iter().filter_map(|(error, count)| {
-            let anomalies = &findings.0[&error];
-            // Show the anomaly whose proof is complete earliest.
+        let summaries = counts.into_iter().filter_map(|(error, count)| {
+            let anomalies = &by_type.0[&error];
+            // Show the anomaly that can be proved from the shortest prefix of the history.
             let first = anomalies
                 .iter()
-                .min_by_key(|anomaly| self.proof(anomaly).0.into_iter().max())?;
-            let (ops, log) = self.proof(first);
+                .min_by_key(|anomaly| self.evidence(anomaly).0.into_iter().max())?;
+            let (ops, affected) = self.evidence(first);
             let mut operations = Vec::new();
             for op in ops {
                 let index = self.parsed.ops[op].completion.index;
@@ -132,7 +136,7 @@ impl Report<'_, '_> {
                     operations.push(index);
                 }
             }
-            let counterexample = log.map(|(key, messages)| {
+            let counterexample = affected.map(|(key, messages)| {
                 let messages = messages.iter().take(LISTED_MAX);
                 Counterexample {
                     key: self.key(key),
@@ -142,7 +146,7 @@ impl Report<'_, '_> {
                     operations: operations.clone(),
                 }
             });
-            Some(Explained {
+            Some(ErrorSummary {
                 error,
                 count,
                 keys: anomalies.iter().flat_map(Anomaly::keys).collect(),
@@ -151,14 +155,17 @@ impl Report<'_, '_> {
                 counterexample,
             })
         });
-        explained.collect()
+        summaries.collect()
     }
 
     /// Returns the operations that prove an anomaly, and the affected messages if it concerns a
     /// single log.
-    fn proof<'f>(&self, anomaly: &'f Anomaly) -> (Vec<OpId>, Option<(Key, &'f [Message])>) {
+    fn evidence<'f>(&self, anomaly: &'f Anomaly) -> (Vec<OpId>, Option<(Key, &'f [Message])>) {
         match anomaly {
-            Anomaly::Fault(fault) => (fault.ops.clone(), Some((fault.key, &fault.messages))),
+            Anomaly::Violation(violation) => (
+                violation.ops.clone(),
+                Some((violation.key, &violation.messages)),
+            ),
             Anomaly::Unseen(messages) => {
                 let (key, messages) = &messages[0];
                 let writers = messages.iter().take(LISTED_MAX);
@@ -174,10 +181,10 @@ impl Report<'_, '_> {
     /// Formats an anomaly as EDN and as text.
     fn describe(&self, error: ErrorType, anomaly: &Anomaly) -> (Value, String) {
         match anomaly {
-            Anomaly::Fault(fault) => self.fault(error, fault),
-            Anomaly::Unseen(messages) => self.unseen(messages),
-            Anomaly::Cycle(edges) => self.cycle(error, edges),
-            Anomaly::Component(ops) => self.component(error, ops),
+            Anomaly::Violation(violation) => self.describe_violation(error, violation),
+            Anomaly::Unseen(messages) => self.describe_unseen(messages),
+            Anomaly::Cycle(edges) => self.describe_cycle(error, edges),
+            Anomaly::Component(ops) => self.describe_component(error, ops),
             Anomaly::NoDependencies => (
                 true.into(),
                 "no operation began after another was acknowledged, and nothing was polled, so \
@@ -187,62 +194,72 @@ impl Report<'_, '_> {
         }
     }
 
-    fn fault(&self, error: ErrorType, fault: &Fault) -> (Value, String) {
-        let (key, messages, ops) = (fault.key, &fault.messages, &fault.ops);
+    fn describe_violation(&self, error: ErrorType, violation: &Violation) -> (Value, String) {
+        let (key, messages, ops) = (violation.key, &violation.messages, &violation.ops);
         let order = &self.orders[key];
-        let name = self.key(key);
+        let key_value = self.key(key);
         let value = self.message(key, messages[0]);
         let values = || messages.iter().map(|&message| self.message(key, message));
-        let messages_text = self.messages_and_sends(key, messages);
-        let last = ops[ops.len() - 1];
-        let reader = self.op(last);
-        let operation = |op: OpId, near: &[Message]| self.operation(op, key, near);
-        let mut entries = vec![("key", name.clone())];
-        let mut entry = |name, value: Value| entries.push((name, value));
-        let text = match &fault.kind {
-            FaultKind::Conflict { index } => {
+        let messages_text = self.format_messages_with_sends(key, messages);
+        let last_op = ops[ops.len() - 1];
+        let reader = self.cite_op(last_op);
+        let operation_edn = |op: OpId, affected: &[Message]| self.op_to_edn(op, key, affected);
+        let mut entries = vec![("key", key_value.clone())];
+        let mut add_entry = |name, value: Value| entries.push((name, value));
+        let text = match &violation.kind {
+            ViolationKind::Conflict { index } => {
                 let offset = order.offsets[*index];
-                entry("offset", offset.into());
-                entry("index", (*index).into());
-                entry("values", Value::set(values()));
-                format!("key {name} has several messages at offset {offset}: {messages_text}")
+                add_entry("offset", offset.into());
+                add_entry("index", (*index).into());
+                add_entry("values", Value::set(values()));
+                format!("key {key_value} has several messages at offset {offset}: {messages_text}")
             }
-            FaultKind::Duplicate { offsets } => {
-                entry("value", value);
-                entry("count", offsets.len().into());
-                entry("offsets", Value::vector(offsets.iter().copied()));
-                let offsets = list(offsets.iter());
-                format!("key {name} has message {messages_text} at several offsets: {offsets}")
+            ViolationKind::Duplicate { offsets } => {
+                add_entry("value", value);
+                add_entry("count", offsets.len().into());
+                add_entry("offsets", Value::vector(offsets.iter().copied()));
+                let offsets = format_list(offsets.iter());
+                format!("key {key_value} has message {messages_text} at several offsets: {offsets}")
             }
-            FaultKind::Dirty if error == ErrorType::PrecommittedRead => {
-                entry("value", value.clone());
-                entry("op", operation(last, messages));
-                format!("{reader} polled message {value} of key {name}, which it sent itself")
+            ViolationKind::Dirty if error == ErrorType::PrecommittedRead => {
+                add_entry("value", value.clone());
+                add_entry("op", operation_edn(last_op, messages));
+                format!("{reader} polled message {value} of key {key_value}, which it sent itself")
             }
-            FaultKind::Dirty => {
-                entry("value", value);
-                entry("writer", operation(ops[0], messages));
-                entry("reader", operation(last, messages));
-                format!("{reader} polled message {messages_text} of key {name}, whose send failed")
-            }
-            FaultKind::Lost { index, max_read } => {
-                entry("value", value);
-                entry("index", (*index).into());
-                entry("max-read-index", (*max_read).into());
-                entry("writer", operation(ops[0], messages));
-                entry("max-read", operation(last, &order.seen[*max_read]));
-                let offset = order.offsets[*max_read];
+            ViolationKind::Dirty => {
+                add_entry("value", value);
+                add_entry("writer", operation_edn(ops[0], messages));
+                add_entry("reader", operation_edn(last_op, messages));
                 format!(
-                    "no successful poll returned message {messages_text} of key {name}, although {reader} reached offset {offset}"
+                    "{reader} polled message {messages_text} of key {key_value}, whose send failed"
                 )
             }
-            FaultKind::Jump { delta } => self.jump(error, fault, *delta, &mut entries),
-            FaultKind::Unreached => {
-                let poll = self.parsed.ops[last].completion;
-                entry("poll", poll.index.into());
-                entry("messages", Value::list(values().take(SHORT_EXAMPLES_MAX)));
+            ViolationKind::Lost {
+                index,
+                max_read_index,
+            } => {
+                add_entry("value", value);
+                add_entry("index", (*index).into());
+                add_entry("max-read-index", (*max_read_index).into());
+                add_entry("writer", operation_edn(ops[0], messages));
+                add_entry(
+                    "max-read",
+                    operation_edn(last_op, &order.messages_at[*max_read_index]),
+                );
+                let offset = order.offsets[*max_read_index];
                 format!(
-                    "process {} polled key {name} from the beginning to the end, and did not get {messages_text}",
+                    "no successful poll returned message {messages_text} of key {key_value}, although {reader} reached offset {offset}"
+                )
+            }
+            ViolationKind::Jump { delta } => {
+                self.describe_jump(error, violation, *delta, &mut entries)
+            }
+            ViolationKind::Unreached => {
+                let poll = self.parsed.ops[last_op].completion;
+                add_entry("poll", poll.index.into());
+                add_entry("messages", Value::list(values().take(SHORT_EXAMPLES_MAX)));
+                format!(
+                    "process {} polled key {key_value} from the beginning to the end, and did not get {messages_text}",
                     poll.process
                 )
             }
@@ -251,14 +268,14 @@ impl Report<'_, '_> {
     }
 
     /// Describes how a process skipped messages or moved backward in a log.
-    fn jump(
+    fn describe_jump(
         &self,
         error: ErrorType,
-        fault: &Fault,
+        violation: &Violation,
         delta: i64,
         entries: &mut Vec<(&str, Value)>,
     ) -> String {
-        let (key, messages, ops) = (fault.key, &fault.messages, &fault.ops);
+        let (key, messages, ops) = (violation.key, &violation.messages, &violation.ops);
         let order = &self.orders[key];
         let [first, second] = [0, 1].map(|i| self.parsed.ops[ops[i]].completion);
         let describe_position = |message: Message| {
@@ -291,11 +308,11 @@ impl Report<'_, '_> {
             entries.push(("values", Value::vector(values)));
         }
         if delta > 1 {
-            let between = order.between(messages[0], messages[1]);
-            let skipped = order.chosen[between.clone()].iter();
+            let skipped_indices = order.indices_between(messages[0], messages[1]);
+            let skipped = order.representative[skipped_indices.clone()].iter();
             let skipped = skipped.map(|&message| self.message(key, message));
-            let names = list(skipped.clone());
-            text += &match &order.offsets[between] {
+            let names = format_list(skipped.clone());
+            text += &match &order.offsets[skipped_indices] {
                 [only] => format!("; offset {only} (message {names}) was skipped"),
                 offsets => format!(
                     "; offsets {}..{} (messages {names}) were skipped",
@@ -307,17 +324,18 @@ impl Report<'_, '_> {
         } else {
             text += ", which is not a later offset";
         }
-        let mut operations = ops.iter().map(|&op| self.operation(op, key, messages));
-        entries.push(match ops[0] == ops[1] {
-            true => ("op", operations.next().into()),
-            false => ("ops", Value::vector(operations)),
+        let mut operations = ops.iter().map(|&op| self.op_to_edn(op, key, messages));
+        entries.push(if ops[0] == ops[1] {
+            ("op", operations.next().into())
+        } else {
+            ("ops", Value::vector(operations))
         });
         text
     }
 
     /// Formats unseen messages as `{:time ns :unseen {key count} :messages {key (message …)}}` and
     /// as text.
-    fn unseen(&self, unseen: &[(Key, Vec<Message>)]) -> (Value, String) {
+    fn describe_unseen(&self, unseen: &[(Key, Vec<Message>)]) -> (Value, String) {
         let by_key = |value_of: &dyn Fn(Key, &[Message]) -> Value| {
             let entries = unseen.iter();
             let entries = entries.map(|(key, messages)| (self.key(*key), value_of(*key, messages)));
@@ -327,8 +345,8 @@ impl Report<'_, '_> {
             let examples = messages.iter().take(SHORT_EXAMPLES_MAX);
             Value::list(examples.map(|&message| self.message(key, message)))
         });
-        let mut ended = self.parsed.ops.iter();
-        let last = ended.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
+        let mut ops_iter = self.parsed.ops.iter();
+        let last = ops_iter.rfind(|op| op.kind == Kind::Ok && op.is_transaction());
         let time = last.map(|op| op.completion.time.as_nanos() as i128);
         let edn = Value::map([
             ("time", time.into()),
@@ -336,7 +354,7 @@ impl Report<'_, '_> {
             ("messages", messages),
         ]);
         let key_texts = unseen.iter().take(LISTED_MAX).map(|(key, messages)| {
-            let messages = self.messages_and_sends(*key, messages);
+            let messages = self.format_messages_with_sends(*key, messages);
             format!("key {}: {messages}", self.key(*key))
         });
         let key_texts: Vec<String> = key_texts.collect();
@@ -351,11 +369,11 @@ impl Report<'_, '_> {
         )
     }
 
-    fn cycle(&self, error: ErrorType, edges: &[Edge]) -> (Value, String) {
+    fn describe_cycle(&self, error: ErrorType, edges: &[Edge]) -> (Value, String) {
         let completion_edn = |op: OpId| self.parsed.ops[op].completion.to_edn();
         let nodes = edges.iter().chain(&edges[..1]).map(|edge| edge.from);
         let links = edges.iter().map(|edge| {
-            let (from, to) = (self.op(edge.from), self.op(edge.to));
+            let (from, to) = (self.cite_op(edge.from), self.cite_op(edge.to));
             let Some((key, message)) = edge.message else {
                 let invocation = self.parsed.ops[edge.to].invocation;
                 let edn = [
@@ -363,8 +381,8 @@ impl Report<'_, '_> {
                     ("a'", completion_edn(edge.from)),
                     ("b", invocation.to_edn()),
                 ];
-                let invoked = invocation.index;
-                let text = format!("{from} ended before {to} began (operation {invoked})");
+                let invocation_index = invocation.index;
+                let text = format!("{from} ended before {to} began (operation {invocation_index})");
                 return (Value::map(edn), text);
             };
             let (key, message) = (self.key(key), self.message(key, message));
@@ -385,7 +403,7 @@ impl Report<'_, '_> {
         (edn, texts.join("; "))
     }
 
-    fn component(&self, error: ErrorType, ops: &[OpId]) -> (Value, String) {
+    fn describe_component(&self, error: ErrorType, ops: &[OpId]) -> (Value, String) {
         let (violated_model, edges): (_, &[&str]) = match error {
             ErrorType::Pl2CycleExists => ("read-committed", &["union", "ww", "wr"]),
             _ => ("strong-read-committed", &["union", "ww", "wr", "realtime"]),
@@ -416,8 +434,8 @@ impl Report<'_, '_> {
     }
 
     /// Formats messages like `7 (acknowledged in operation 12), 8 (refused in operation 14)`.
-    fn messages_and_sends(&self, key: Key, messages: &[Message]) -> String {
-        list(messages.iter().map(|&message| {
+    fn format_messages_with_sends(&self, key: Key, messages: &[Message]) -> String {
+        format_list(messages.iter().map(|&message| {
             let writer = &self.parsed.ops[self.parsed.writer(key, message)];
             let outcome = match writer.kind {
                 Kind::Ok => "acknowledged",
@@ -433,7 +451,7 @@ impl Report<'_, '_> {
     }
 
     /// Formats an operation like `operation 12 (process 3)`.
-    fn op(&self, op: OpId) -> String {
+    fn cite_op(&self, op: OpId) -> String {
         let completion = self.parsed.ops[op].completion;
         format!(
             "operation {} (process {})",
@@ -441,22 +459,22 @@ impl Report<'_, '_> {
         )
     }
 
-    /// Returns an operation as EDN. A very large poll is trimmed to the messages of `key` around
-    /// the messages in `near`.
-    fn operation(&self, op: OpId, key: Key, near: &[Message]) -> Value {
+    /// Returns an operation as EDN. A very large poll is trimmed to the `affected` messages of
+    /// `key` and their neighbors.
+    fn op_to_edn(&self, op: OpId, key: Key, affected: &[Message]) -> Value {
         let op = &self.parsed.ops[op];
-        let polled: usize = op.polls.iter().map(|(_, records)| records.len()).sum();
-        if polled <= POLLED_MAX {
+        let polled_count: usize = op.polls.iter().map(|(_, records)| records.len()).sum();
+        if polled_count <= POLLED_MAX {
             return op.completion.to_edn();
         }
-        let records = op.polls.iter().filter(|(polled, _)| *polled == key);
+        let records = op.polls.iter().filter(|(polled_key, _)| *polled_key == key);
         let records: Vec<_> = records.flat_map(|(_, records)| records).collect();
-        let windows = records.iter().enumerate().filter(|(at, _)| {
-            let window =
-                at.saturating_sub(CONTEXT_MESSAGES)..records.len().min(at + CONTEXT_MESSAGES + 1);
+        let windows = records.iter().enumerate().filter(|(position, _)| {
+            let window = position.saturating_sub(CONTEXT_MESSAGES)
+                ..records.len().min(position + CONTEXT_MESSAGES + 1);
             records[window]
                 .iter()
-                .any(|record| near.contains(&record.message))
+                .any(|record| affected.contains(&record.message))
         });
         let pairs = windows.map(|(_, record)| {
             Value::vector([record.offset.into(), self.message(key, record.message)])
@@ -473,21 +491,21 @@ impl Report<'_, '_> {
 fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut examples: Vec<&Anomaly> = anomalies.iter().collect();
     examples.sort_by_key(|anomaly| match anomaly {
-        Anomaly::Fault(fault) => match &fault.kind {
-            FaultKind::Conflict { .. } => fault.messages.len() as i64,
-            FaultKind::Duplicate { offsets } => offsets.len() as i64,
-            FaultKind::Jump { delta } => *delta,
+        Anomaly::Violation(violation) => match &violation.kind {
+            ViolationKind::Conflict { .. } => violation.messages.len() as i64,
+            ViolationKind::Duplicate { offsets } => offsets.len() as i64,
+            ViolationKind::Jump { delta } => *delta,
             _ => 0,
         },
         Anomaly::Cycle(edges) => edges.len() as i64,
         _ => 0,
     });
     match &anomalies[0] {
-        Anomaly::Fault(fault) => match fault.kind {
-            FaultKind::Jump { delta: 2.. } => {
+        Anomaly::Violation(violation) => match violation.kind {
+            ViolationKind::Jump { delta: 2.. } => {
                 _ = examples.drain(..examples.len().saturating_sub(LONG_EXAMPLES_MAX))
             }
-            FaultKind::Jump { .. } => examples.truncate(LONG_EXAMPLES_MAX),
+            ViolationKind::Jump { .. } => examples.truncate(LONG_EXAMPLES_MAX),
             _ => examples.truncate(SHORT_EXAMPLES_MAX),
         },
         _ => examples.truncate(LONG_EXAMPLES_MAX),
@@ -495,7 +513,7 @@ fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     examples
 }
 
-fn list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
+fn format_list(items: impl ExactSizeIterator<Item = impl ToString>) -> String {
     let omitted = items.len().saturating_sub(LISTED_MAX);
     let items = items.take(LISTED_MAX).map(|item| item.to_string());
     let mut items: Vec<String> = items.collect();

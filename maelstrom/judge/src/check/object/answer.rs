@@ -1,18 +1,18 @@
 //! Decides whether calls are linearizable, and returns a linearization or a minimized
 //! counterexample.
 
-use super::layout::Equal;
-use super::search::{Found, search};
+use super::layout::OpEquality;
+use super::search::{SearchResult, search};
 use super::{Call, Model};
 
 /// Counterexamples with more calls than this are not minimized.
 const MAX_MINIMIZED: usize = 300;
 
-/// The total number of configurations that the minimization of a counterexample may visit.
+/// The maximum total number of configurations to visit while minimizing a counterexample.
 const MINIMIZATION_BUDGET: usize = 200_000;
 
-/// Whether calls can be ordered so that each has its recorded result and takes effect between its
-/// invocation and its return.
+/// The result of a linearizability check. Calls are linearizable if they can be ordered so that
+/// each has its recorded result and takes effect between its invocation and its return.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer<S> {
     /// The calls are linearizable. Contains the indices of the calls that took effect, in
@@ -20,24 +20,26 @@ pub enum Answer<S> {
     Order(Vec<usize>),
     /// The calls are not linearizable.
     Contradiction {
-        /// The indices of calls that contradict each other regardless of the other calls, in
-        /// invocation order. In a history with thousands of calls, this list may not be minimized.
+        /// A counterexample: the indices of calls that cannot be linearized, whether or not the
+        /// remaining calls take effect. The indices are in invocation order. In a history with
+        /// thousands of calls, this list may not be minimized.
         calls: Vec<usize>,
-        /// The earliest-returning call that no order explains. It is one of `calls`.
+        /// The first call, in return order, that cannot be linearized. It is one of `calls`.
         stuck: usize,
         /// The possible states of the object just before that call.
         states: Vec<S>,
     },
     /// The search was stopped before it reached a verdict.
     Stopped {
-        /// The number of calls, counted in return order, that the search had linearized.
+        /// The number of calls that the search had linearized when it stopped, counted in return
+        /// order.
         placed: usize,
     },
 }
 
 /// Searches for a linearization of `calls`. The search passes the number of visited configurations
-/// to `should_continue`, and stops when it returns `false`. A limit on that number bounds time and
-/// memory identically on every machine. For a time limit, check a clock instead:
+/// to `should_continue`, and stops when that callback returns `false`. A limit on that number
+/// bounds time and memory identically on every machine. For a time limit, check a clock instead:
 ///
 /// ```
 /// # use std::time::{Duration, Instant};
@@ -67,39 +69,40 @@ pub fn judge<M: Model<Op: PartialEq>>(
     should_continue: &mut dyn FnMut(usize) -> bool,
 ) -> Answer<M::State> {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
-    let equal: Equal<'_, M::Op> = &|a, b| a == b;
-    match search(model, &calls, equal, should_continue) {
-        Found::Order(order) => Answer::Order(order),
-        Found::Stuck { call, states } => Answer::Contradiction {
-            calls: minimal_counterexample(model, &calls, call, equal),
+    let are_equal: OpEquality<'_, M::Op> = &|a, b| a == b;
+    match search(model, &calls, are_equal, should_continue) {
+        SearchResult::Order(order) => Answer::Order(order),
+        SearchResult::Stuck { call, states } => Answer::Contradiction {
+            calls: minimal_counterexample(model, &calls, call, are_equal),
             stuck: call,
             states,
         },
-        Found::Stopped { layer } => Answer::Stopped { placed: layer },
+        SearchResult::Stopped { layer } => Answer::Stopped { placed: layer },
     }
 }
 
-/// Returns a small set of calls that proves that the history up to the return of `stuck` is not
-/// linearizable, in invocation order.
+/// Returns a small counterexample, in invocation order. It proves that the history is not
+/// linearizable once the call `stuck` has returned.
 fn minimal_counterexample<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
     stuck: usize,
-    equal: Equal<'_, M::Op>,
+    are_equal: OpEquality<'_, M::Op>,
 ) -> Vec<usize> {
     let end = calls[stuck].returned;
     let invoked_calls: Vec<usize> = (0..calls.len())
         .filter(|&call| Some(calls[call].invoked) < end)
         .collect();
-    let is_answered = |call: &usize| calls[*call].returned.is_some_and(|at| Some(at) <= end);
-    let mut needed: Vec<usize> = invoked_calls.iter().copied().filter(is_answered).collect();
+    let is_answered = |call: &usize| calls[*call].returned.is_some_and(|time| Some(time) <= end);
+    let mut counterexample: Vec<usize> =
+        invoked_calls.iter().copied().filter(is_answered).collect();
     let mut visited = 0;
-    // Checks whether `kept` is still not linearizable if all other calls may take effect at any
-    // time, or never. Also returns whether any budget remains.
-    let mut is_contradictory = |kept: &[usize]| {
+    // Checks whether `subset` is still a counterexample when all other calls are treated as
+    // unanswered. Also returns whether any budget remains.
+    let mut check_subset = |subset: &[usize]| {
         let mut is_kept = vec![false; calls.len()];
-        kept.iter().for_each(|&call| is_kept[call] = true);
-        let relaxed: Vec<_> = invoked_calls
+        subset.iter().for_each(|&call| is_kept[call] = true);
+        let relaxed_calls: Vec<_> = invoked_calls
             .iter()
             .map(|&call| Call {
                 returned: calls[call].returned.filter(|_| is_kept[call]),
@@ -107,68 +110,69 @@ fn minimal_counterexample<M: Model>(
             })
             .collect();
         let mut attempt_visits = 0;
-        let found = search(model, &relaxed, equal, &mut |visits| {
+        let result = search(model, &relaxed_calls, are_equal, &mut |visits| {
             attempt_visits = visits;
             visits < MINIMIZATION_BUDGET / 40
         });
         visited += attempt_visits;
         (
-            matches!(found, Found::Stuck { .. }),
+            matches!(result, SearchResult::Stuck { .. }),
             visited < MINIMIZATION_BUDGET,
         )
     };
-    // Most contradictions involve only the calls shortly before the stuck call.
-    needed.sort_by_key(|&call| calls[call].returned);
-    let windows = (0..)
+    // Most counterexamples involve only the calls shortly before the stuck call.
+    counterexample.sort_by_key(|&call| calls[call].returned);
+    let window_lengths = (0..)
         .map(|power| 1 << power)
         .take_while(|&length| length <= MAX_MINIMIZED);
-    for length in windows {
-        let window = &needed[needed.len().saturating_sub(length)..];
-        let (is_contradictory, should_continue) = is_contradictory(window);
+    for length in window_lengths {
+        let window = &counterexample[counterexample.len().saturating_sub(length)..];
+        let (is_contradictory, should_continue) = check_subset(window);
         if is_contradictory {
-            needed = window.to_vec();
+            counterexample = window.to_vec();
         }
         if is_contradictory || !should_continue {
             break;
         }
     }
-    needed.sort_by_key(|&call| calls[call].invoked);
-    if needed.len() > MAX_MINIMIZED {
-        return needed;
+    counterexample.sort_by_key(|&call| calls[call].invoked);
+    if counterexample.len() > MAX_MINIMIZED {
+        return counterexample;
     }
     let mut is_out_of_budget = false;
     let is_needed = |&call: &usize| call == stuck;
-    minimize(needed, is_needed, |kept| {
+    minimize(counterexample, is_needed, |subset| {
         let (is_contradictory, should_continue) =
-            (!is_out_of_budget).then(|| is_contradictory(&kept))?;
+            (!is_out_of_budget).then(|| check_subset(&subset))?;
         is_out_of_budget = !is_contradictory && !should_continue;
-        is_contradictory.then_some(kept)
+        is_contradictory.then_some(subset)
     })
 }
 
 /// Minimizes `items` by removing chunks, starting with half of the items. Items for which
-/// `is_needed` is true are never removed. `try_subset` returns `None` to reject a smaller list, and
-/// accepts it by returning that list or a subset of it.
+/// `is_needed` is true are never removed. `try_subset` receives each candidate list. It returns
+/// `None` to reject the candidate. To accept it, `try_subset` returns the candidate or a subset of
+/// it.
 pub(crate) fn minimize<T: Clone>(
     mut items: Vec<T>,
     is_needed: impl Fn(&T) -> bool,
     mut try_subset: impl FnMut(Vec<T>) -> Option<Vec<T>>,
 ) -> Vec<T> {
-    let mut size = items.len() / 2;
-    while size > 0 {
+    let mut chunk_size = items.len() / 2;
+    while chunk_size > 0 {
         let mut start = 0;
         while start < items.len() {
-            let stop = (start + size).min(items.len());
-            let needed = items[start..stop].iter().filter(|item| is_needed(item));
-            let needed: Vec<T> = needed.cloned().collect();
-            let kept = [&items[..start], &needed, &items[stop..]].concat();
-            let is_shorter = kept.len() < items.len();
-            match is_shorter.then(|| try_subset(kept)).flatten() {
+            let end = (start + chunk_size).min(items.len());
+            let needed_items = items[start..end].iter().filter(|item| is_needed(item));
+            let needed_items: Vec<T> = needed_items.cloned().collect();
+            let candidate = [&items[..start], &needed_items, &items[end..]].concat();
+            let is_shorter = candidate.len() < items.len();
+            match is_shorter.then(|| try_subset(candidate)).flatten() {
                 Some(subset) => items = subset,
-                None => start = stop,
+                None => start = end,
             }
         }
-        size /= 2;
+        chunk_size /= 2;
     }
     items
 }

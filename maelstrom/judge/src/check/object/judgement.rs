@@ -4,15 +4,15 @@ use std::fmt;
 
 use crate::check::Verdict;
 
-/// Whether a recorded history is linearizable, with the evidence. `Display` prints a readable
-/// explanation.
+/// The verdict on whether a recorded history is linearizable, with the evidence. `Display` prints a
+/// readable explanation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Judgement {
     pub(super) verdict: Verdict,
     pub(super) order: Vec<usize>,
     pub(super) contradiction: Vec<usize>,
-    /// Why the verdict is not `valid`.
+    /// The explanation, if the verdict is not `valid`.
     pub(super) text: String,
 }
 
@@ -29,13 +29,14 @@ impl Judgement {
         &self.order
     }
 
-    /// Returns calls that contradict each other regardless of the other calls. Calls are numbered
-    /// from 0 in invocation order. The result is empty unless the verdict is `Invalid`.
+    /// Returns a counterexample: calls that cannot be linearized, whether or not the remaining
+    /// calls take effect. Calls are numbered from 0 in invocation order. The result is empty unless
+    /// the verdict is `Invalid`.
     pub fn contradiction(&self) -> &[usize] {
         &self.contradiction
     }
 
-    /// Panics with the reason unless the history is linearizable.
+    /// Panics with the explanation unless the history is linearizable.
     #[track_caller]
     pub fn assert_valid(&self) {
         assert!(self.verdict == Verdict::Valid, "{self}");

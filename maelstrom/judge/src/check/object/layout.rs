@@ -1,34 +1,34 @@
-//! The calls on one object, arranged for the search.
+//! Sorts and indexes the calls on one object for the linearizability search.
 //!
-//! Answered calls are sorted by return time. The search must place call *k* before that call
-//! returns, and it is in *layer k* until it has done so. Unanswered calls may take effect at any
-//! time after their invocation, or never.
+//! Answered calls are sorted by return time. The search is in *layer k* if it has added the first
+//! *k* of these calls to the linearization, but not call *k* (counting from 0). Unanswered calls
+//! may take effect at any time after their invocation, or never.
 
 use super::{Call, Model};
 
 /// A predicate for whether two operations behave identically in every state.
-pub(super) type Equal<'a, Op> = &'a dyn Fn(&Op, &Op) -> bool;
+pub(super) type OpEquality<'a, Op> = &'a dyn Fn(&Op, &Op) -> bool;
 
 /// The calls on one object, identified by their indices.
 #[derive(Debug)]
-pub(super) struct Layout {
+pub(super) struct CallIndex {
     /// The answered calls, sorted by return time. A layer is an index into this vector.
     pub answered: Vec<usize>,
-    /// For each layer, the answered calls from that layer on that were invoked before the layer's
-    /// call returned.
+    /// For each layer *k*, the answered calls that were in progress when call *k* returned,
+    /// including call *k*.
     pending: Vec<Vec<u32>>,
-    /// The unanswered calls that could explain an answer, in the order of their invocations.
-    pub unanswered: Vec<Unanswered>,
-    /// The indices into `unanswered` of each group of equal calls.
+    /// The unanswered calls that could have influenced a result, in invocation order.
+    pub unanswered: Vec<UnansweredCall>,
+    /// The groups of equal calls. Each group is a list of indices into `unanswered`.
     pub groups: Vec<Vec<u32>>,
     /// For each layer, the number of unanswered calls that were invoked before the layer's call
     /// returned.
-    available: Vec<u32>,
+    available_count: Vec<u32>,
 }
 
-/// A call without an answer.
+/// A call that never got a response.
 #[derive(Debug)]
-pub(super) struct Unanswered {
+pub(super) struct UnansweredCall {
     pub call: usize,
     /// The call's group of equal calls. The calls of a group take effect in the order of `rank`,
     /// which is the number of earlier calls in the group.
@@ -36,40 +36,43 @@ pub(super) struct Unanswered {
     pub rank: u32,
 }
 
-impl Layout {
+impl CallIndex {
     pub(super) fn new<M: Model>(
         model: &M,
         calls: &[Call<&M::Op>],
-        equal: Equal<'_, M::Op>,
-    ) -> Layout {
+        are_equal: OpEquality<'_, M::Op>,
+    ) -> CallIndex {
         let mut answered: Vec<usize> = (0..calls.len())
             .filter(|&call| calls[call].returned.is_some())
             .collect();
         answered.sort_by_key(|&call| calls[call].returned);
-        let (unanswered, groups) =
-            group_equal_calls(&relevant_unanswered(model, calls, &answered), calls, equal);
-        let available = answered.iter().map(|&call| {
+        let (unanswered, groups) = group_equal_calls(
+            &relevant_unanswered(model, calls, &answered),
+            calls,
+            are_equal,
+        );
+        let available_count = answered.iter().map(|&call| {
             let is_invoked =
-                |next: &Unanswered| Some(calls[next.call].invoked) < calls[call].returned;
+                |next: &UnansweredCall| Some(calls[next.call].invoked) < calls[call].returned;
             unanswered.partition_point(is_invoked) as u32
         });
-        let mut arriving: Vec<u32> = (0..answered.len() as u32).collect();
+        let mut by_invocation: Vec<u32> = (0..answered.len() as u32).collect();
         let invoked = |call: u32| calls[answered[call as usize]].invoked;
-        arriving.sort_by_key(|&call| invoked(call));
-        let mut arriving = arriving.into_iter().peekable();
-        let mut open: Vec<u32> = Vec::new();
+        by_invocation.sort_by_key(|&call| invoked(call));
+        let mut by_invocation = by_invocation.into_iter().peekable();
+        let mut in_progress: Vec<u32> = Vec::new();
         let pending = answered.iter().zip(0..).map(|(&call, layer)| {
             let is_invoked = |&next: &u32| Some(invoked(next)) < calls[call].returned;
-            while let Some(next) = arriving.next_if(is_invoked) {
-                open.insert(open.partition_point(|&other| other < next), next);
+            while let Some(next) = by_invocation.next_if(is_invoked) {
+                in_progress.insert(in_progress.partition_point(|&other| other < next), next);
             }
-            let pending = open.clone();
-            open.retain(|&call| call != layer);
+            let pending = in_progress.clone();
+            in_progress.retain(|&call| call != layer);
             pending
         });
-        Layout {
+        CallIndex {
             pending: pending.collect(),
-            available: available.collect(),
+            available_count: available_count.collect(),
             answered,
             unanswered,
             groups,
@@ -78,7 +81,7 @@ impl Layout {
 
     /// Returns the number of layers. A search that reaches this layer has placed every answered
     /// call.
-    pub(super) fn layers(&self) -> u32 {
+    pub(super) fn layer_count(&self) -> u32 {
         self.answered.len() as u32
     }
 
@@ -88,8 +91,8 @@ impl Layout {
     }
 
     /// Returns the number of unanswered calls that were invoked before the layer's call returned.
-    pub(super) fn available(&self, layer: u32) -> u32 {
-        self.available[layer as usize]
+    pub(super) fn available_count(&self, layer: u32) -> u32 {
+        self.available_count[layer as usize]
     }
 }
 
@@ -104,42 +107,42 @@ fn relevant_unanswered<M: Model>(
     let mut remaining: Vec<usize> = (0..calls.len())
         .filter(|&call| calls[call].returned.is_none() && !model.is_read(op(call)))
         .collect();
-    let mut kept: Vec<usize> = Vec::new();
-    let mut explained = answered.to_vec();
-    while !explained.is_empty() {
+    let mut relevant: Vec<usize> = Vec::new();
+    let mut newly_relevant = answered.to_vec();
+    while !newly_relevant.is_empty() {
         let explains = |call: &usize| {
             let is_late_enough = |other: &&usize| {
                 calls[**other]
                     .returned
-                    .is_none_or(|at| calls[*call].invoked < at)
+                    .is_none_or(|time| calls[*call].invoked < time)
             };
-            let mut others = explained.iter().rev().filter(is_late_enough);
+            let mut others = newly_relevant.iter().rev().filter(is_late_enough);
             others.any(|&other| model.may_explain(op(*call), op(other)))
         };
-        let (new, rest) = remaining.iter().copied().partition(|call| explains(call));
-        (explained, remaining) = (new, rest);
-        kept.extend(&explained);
+        let (explaining, rest) = remaining.iter().copied().partition(|call| explains(call));
+        (newly_relevant, remaining) = (explaining, rest);
+        relevant.extend(&newly_relevant);
     }
-    kept.sort_by_key(|&call| (calls[call].invoked, call));
-    kept
+    relevant.sort_by_key(|&call| (calls[call].invoked, call));
+    relevant
 }
 
 /// Partitions unanswered calls into groups of equal calls.
 fn group_equal_calls<Op>(
     positions: &[usize],
     calls: &[Call<&Op>],
-    equal: Equal<'_, Op>,
-) -> (Vec<Unanswered>, Vec<Vec<u32>>) {
+    are_equal: OpEquality<'_, Op>,
+) -> (Vec<UnansweredCall>, Vec<Vec<u32>>) {
     let mut unanswered = Vec::with_capacity(positions.len());
     let mut groups: Vec<Vec<u32>> = Vec::new();
     for (index, &call) in (0..).zip(positions) {
         let is_equal =
-            |group: &Vec<u32>| equal(calls[positions[group[0] as usize]].op, calls[call].op);
+            |group: &Vec<u32>| are_equal(calls[positions[group[0] as usize]].op, calls[call].op);
         let group = groups.iter().position(is_equal).unwrap_or(groups.len());
         if group == groups.len() {
             groups.push(Vec::new());
         }
-        unanswered.push(Unanswered {
+        unanswered.push(UnansweredCall {
             call,
             group: group as u32,
             rank: groups[group].len() as u32,

@@ -1,8 +1,9 @@
-//! Linearizability of any object that you can describe as a sequential model.
+//! Checks linearizability for any object that you can describe with a sequential model.
 //!
-//! A [`Model`] specifies an object by its initial state and by the states that an operation with a
-//! given result can lead to. A test records its clients' requests and responses in a [`Recorder`],
-//! which then searches for an order of all operations that explains every response:
+//! A [`Model`] specifies an object by its initial state and a step function. Given a state and an
+//! operation with its result, the step function returns the possible next states. A test records
+//! its clients' requests and responses in a [`Recorder`], which then searches for an order of all
+//! operations that explains every response:
 //!
 //! ```
 //! use std::collections::VecDeque;
@@ -116,9 +117,9 @@
 //! println!("{judgement}");
 //! ```
 //!
-//! [`judge`] checks calls that were recorded elsewhere, with a custom limit. The lin-kv workload
-//! uses a faster search that is specialized for registers, in
-//! [`linearizable`](super::linearizable).
+//! [`judge`] checks calls that were recorded elsewhere, with a custom search limit. The `lin-kv`
+//! workload uses module [`linearizable`](super::linearizable) instead, whose search is specialized
+//! for registers and faster.
 
 mod answer;
 mod effects;
@@ -135,7 +136,7 @@ pub use answer::{Answer, judge};
 pub use judgement::Judgement;
 pub use recorder::{Event, Recorder};
 
-use search::{Found, search};
+use search::{SearchResult, search};
 
 /// The sequential specification of an object.
 pub trait Model {
@@ -147,9 +148,9 @@ pub trait Model {
     /// Returns the state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// Returns the states in which `op` may leave the object, given its result. The vector is empty
-    /// if `op` cannot have this result in `state`. It has several elements if the result does not
-    /// determine the state.
+    /// Returns the possible states after applying `op` to `state`. The vector is empty if `op`
+    /// cannot have this result in `state`. It has several elements if the result does not determine
+    /// the state.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Vec<Self::State>;
 
     /// Returns whether `op` never changes the state. Identifying read-only operations makes the
@@ -158,15 +159,16 @@ pub trait Model {
         false
     }
 
-    /// Returns whether the result of `op` may depend on the unanswered call `unanswered` having
-    /// taken effect. The search ignores unanswered calls that explain nothing. In a queue, those
-    /// are the calls that enqueued an item that no call dequeued.
+    /// Returns whether `unanswered`, a call that never got a response, could have influenced the
+    /// result of `op`. The search ignores an unanswered call if it could not have influenced any
+    /// result. In a queue, for example, the search can ignore an enqueue whose item was never
+    /// dequeued.
     fn may_explain(&self, _unanswered: &Self::Op, _op: &Self::Op) -> bool {
         true
     }
 }
 
-/// A call of an operation.
+/// An operation with its invocation and return times.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call<Op> {
     /// The operation with its result.
@@ -183,26 +185,27 @@ pub struct Call<Op> {
 pub enum Outcome {
     /// The calls are linearizable.
     Linearizable,
-    /// The calls are not linearizable. Contains the index of the earliest-returning call that no
-    /// order explains.
+    /// The calls are not linearizable. Contains the index of the first call, in return order, that
+    /// cannot be linearized.
     Stuck(usize),
     /// The budget ran out before the search reached a verdict.
     Undecided,
 }
 
 /// Decides whether the calls can be ordered so that each has its recorded result and takes effect
-/// between its invocation and its return. `budget` limits the number of visited configurations.
+/// between its invocation and its return. `budget` limits the number of visited configurations
+/// (search states).
 ///
-/// [`judge`] also returns the linearization or a small contradiction. It detects equal operations,
-/// which makes it faster when many calls are unanswered.
+/// [`judge`] also returns the linearization or a small counterexample. It also detects equal
+/// operations, so it is faster when many calls are unanswered.
 pub fn linearize<M: Model>(model: &M, calls: &[Call<M::Op>], budget: usize) -> Outcome {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
     match search(model, &calls, &|_, _| false, &mut |visited| {
         visited < budget
     }) {
-        Found::Order(_) => Outcome::Linearizable,
-        Found::Stuck { call, .. } => Outcome::Stuck(call),
-        Found::Stopped { .. } => Outcome::Undecided,
+        SearchResult::Order(_) => Outcome::Linearizable,
+        SearchResult::Stuck { call, .. } => Outcome::Stuck(call),
+        SearchResult::Stopped { .. } => Outcome::Undecided,
     }
 }
 

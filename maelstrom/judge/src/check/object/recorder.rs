@@ -9,35 +9,35 @@ use super::judgement::Judgement;
 use super::{Call, Model};
 use crate::check::Verdict;
 
-/// The number of configurations per key that a check visits before it gives up. That takes several
-/// seconds, and a few hundred megabytes if states are small.
+/// The maximum number of configurations (search states) to visit per key. Reaching this limit takes
+/// several seconds, and a few hundred megabytes if states are small.
 const BUDGET: usize = 2_000_000;
 
 /// The maximum number of states in an explanation.
-const STATES_SHOWN: usize = 3;
+const MAX_STATES_SHOWN: usize = 3;
 
 /// A history of calls with inputs `I` and outputs `O`, recorded while they happen.
 ///
 /// A process makes one call at a time. Every method takes `&self`, so processes may be threads,
-/// tasks or simulated clients. The order of the method calls is the order of the history. Call
-/// [`invoke`](Recorder::invoke) before you send the request, and [`complete`](Recorder::complete)
-/// after you receive the reply.
+/// tasks or simulated clients. Events are recorded in the order in which the methods are called.
+/// Call [`invoke`](Recorder::invoke) before you send the request, and
+/// [`complete`](Recorder::complete) after you receive the reply.
 #[derive(Debug)]
 pub struct Recorder<I, O> {
-    entries: Mutex<Entries<I, O>>,
+    entries: Mutex<RecorderState<I, O>>,
 }
 
 #[derive(Debug)]
-struct Entries<I, O> {
-    calls: Vec<Recorded<I, O>>,
-    /// The open call of each process.
-    open: BTreeMap<u64, usize>,
+struct RecorderState<I, O> {
+    calls: Vec<RecordedCall<I, O>>,
+    /// The index of each process's pending call.
+    pending_calls: BTreeMap<u64, usize>,
     /// The number of invocations and completions so far.
-    moment: usize,
+    clock: usize,
 }
 
 #[derive(Clone, Debug)]
-struct Recorded<I, O> {
+struct RecordedCall<I, O> {
     process: u64,
     /// The call, or `None` if it definitely did not take effect.
     call: Option<Call<(I, Option<O>)>>,
@@ -45,10 +45,10 @@ struct Recorded<I, O> {
 
 impl<I, O> Default for Recorder<I, O> {
     fn default() -> Recorder<I, O> {
-        let entries = Entries {
+        let entries = RecorderState {
             calls: Vec::new(),
-            open: BTreeMap::new(),
-            moment: 0,
+            pending_calls: BTreeMap::new(),
+            clock: 0,
         };
         Recorder {
             entries: Mutex::new(entries),
@@ -62,14 +62,14 @@ impl<I, O> Recorder<I, O> {
         Recorder::default()
     }
 
-    /// Records that a process begins a call. If the process's previous call is still open, that
+    /// Records that a process begins a call. If the process's previous call is still pending, that
     /// call remains unanswered: it may take effect at any time, or never.
     pub fn invoke(&self, process: u64, input: I) {
-        let mut entries = self.entries();
-        let invoked = entries.tick();
-        let number = entries.calls.len();
-        entries.open.insert(process, number);
-        entries.calls.push(Recorded {
+        let mut entries = self.lock();
+        let invoked = entries.advance_clock();
+        let call_id = entries.calls.len();
+        entries.pending_calls.insert(process, call_id);
+        entries.calls.push(RecordedCall {
             process,
             call: Some(Call {
                 op: (input, None),
@@ -79,55 +79,55 @@ impl<I, O> Recorder<I, O> {
         });
     }
 
-    /// Records the response to the open call of a process.
+    /// Records the response to the pending call of a process.
     ///
     /// # Panics
     ///
-    /// Panics if the process has no open call.
+    /// Panics if the process has no pending call.
     #[track_caller]
     pub fn complete(&self, process: u64, output: O) {
-        let mut entries = self.entries();
-        let returned = entries.tick();
+        let mut entries = self.lock();
+        let returned = entries.advance_clock();
         let call = entries
-            .close_call(process)
+            .finish_call(process)
             .as_mut()
             .expect("an open call can still take effect");
         call.op.1 = Some(output);
         call.returned = Some(returned);
     }
 
-    /// Records that the open call of a process definitely did not take effect, and never will.
+    /// Records that the pending call of a process definitely did not take effect, and never will.
     ///
     /// # Panics
     ///
-    /// Panics if the process has no open call.
+    /// Panics if the process has no pending call.
     #[track_caller]
     pub fn fail(&self, process: u64) {
-        *self.entries().close_call(process) = None;
+        *self.lock().finish_call(process) = None;
     }
 
-    fn entries(&self) -> MutexGuard<'_, Entries<I, O>> {
+    fn lock(&self) -> MutexGuard<'_, RecorderState<I, O>> {
         // Ignore poisoning, because the history stays consistent if another thread panics.
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl<I, O> Entries<I, O> {
-    fn tick(&mut self) -> usize {
-        self.moment += 1;
-        self.moment
+impl<I, O> RecorderState<I, O> {
+    fn advance_clock(&mut self) -> usize {
+        self.clock += 1;
+        self.clock
     }
 
     #[track_caller]
-    fn close_call(&mut self, process: u64) -> &mut Option<Call<(I, Option<O>)>> {
-        let Some(open) = self.open.remove(&process) else {
+    fn finish_call(&mut self, process: u64) -> &mut Option<Call<(I, Option<O>)>> {
+        let Some(index) = self.pending_calls.remove(&process) else {
             panic!("process {process} has no open call: call `invoke` first");
         };
-        &mut self.calls[open].call
+        &mut self.calls[index].call
     }
 }
 
-/// An entry of a history: a call begins or ends.
+/// An event in a history: the invocation or completion of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event<I, O> {
     /// The call begins.
@@ -139,7 +139,7 @@ pub enum Event<I, O> {
 }
 
 impl<I, O> Extend<(u64, Event<I, O>)> for Recorder<I, O> {
-    /// Records entries, each with its process.
+    /// Records `(process, event)` pairs.
     fn extend<T: IntoIterator<Item = (u64, Event<I, O>)>>(&mut self, entries: T) {
         for (process, event) in entries {
             match event {
@@ -180,22 +180,22 @@ where
         M: Model<Op = (I, Option<O>), State: Debug>,
         K: Ord + Debug,
     {
-        let calls = self.entries().calls.clone();
+        let calls = self.lock().calls.clone();
         let mut keys: BTreeMap<K, Vec<usize>> = BTreeMap::new();
-        for (number, recorded) in calls.iter().enumerate() {
+        for (call_id, recorded) in calls.iter().enumerate() {
             if let Some(call) = &recorded.call {
-                keys.entry(key(&call.op.0)).or_default().push(number);
+                keys.entry(key(&call.op.0)).or_default().push(call_id);
             }
         }
         let mut judgement = Judgement::default();
         let mut linearization_points = Vec::new();
-        for (key, numbers) in keys {
-            let key_calls: Vec<_> = numbers
+        for (key, call_ids) in keys {
+            let key_calls: Vec<_> = call_ids
                 .iter()
-                .filter_map(|&number| calls[number].call.clone())
+                .filter_map(|&call_id| calls[call_id].call.clone())
                 .collect();
             let answer = judge(model, &key_calls, &mut |visited| visited < BUDGET);
-            let number = |position: &usize| numbers[*position];
+            let call_id_at = |position: &usize| call_ids[*position];
             let name = match format!("{key:?}").as_str() {
                 "()" => "the history".to_owned(),
                 key => format!("key {key}"),
@@ -204,23 +204,30 @@ where
                 Answer::Order(order) => {
                     // A call takes effect just after its predecessors, but not before its
                     // invocation.
-                    let mut at = 0;
+                    let mut time = 0;
                     linearization_points.extend(order.iter().map(|position| {
-                        at = at.max(key_calls[*position].invoked);
-                        (at, number(position))
+                        time = time.max(key_calls[*position].invoked);
+                        (time, call_id_at(position))
                     }));
                 }
                 Answer::Contradiction {
-                    calls: needed,
+                    calls: counterexample,
                     stuck,
                     states,
                 } => {
-                    let needed: Vec<usize> = needed.iter().map(number).collect();
-                    let text = contradiction(&name, &calls, &needed, number(&stuck), &states);
+                    let counterexample: Vec<usize> =
+                        counterexample.iter().map(call_id_at).collect();
+                    let text = describe_counterexample(
+                        &name,
+                        &calls,
+                        &counterexample,
+                        call_id_at(&stuck),
+                        &states,
+                    );
                     return Judgement {
                         verdict: Verdict::Invalid,
                         order: Vec::new(),
-                        contradiction: needed,
+                        contradiction: counterexample,
                         text,
                     };
                 }
@@ -234,26 +241,26 @@ where
                 }
             }
         }
-        linearization_points.sort_by_key(|(at, _)| *at);
+        linearization_points.sort_by_key(|(time, _)| *time);
         if judgement.verdict == Verdict::Valid {
             judgement.order = linearization_points
                 .into_iter()
-                .map(|(_, number)| number)
+                .map(|(_, call_id)| call_id)
                 .collect();
         }
         judgement
     }
 }
 
-fn contradiction<I: Debug, O: Debug>(
+fn describe_counterexample<I: Debug, O: Debug>(
     name: &str,
-    calls: &[Recorded<I, O>],
-    needed: &[usize],
+    calls: &[RecordedCall<I, O>],
+    counterexample: &[usize],
     stuck: usize,
     states: &[impl Debug],
 ) -> String {
-    let line = |number: usize| {
-        let Recorded { process, call } = &calls[number];
+    let format_call = |call_id: usize| {
+        let RecordedCall { process, call } = &calls[call_id];
         let Some(Call {
             op,
             invoked,
@@ -266,22 +273,22 @@ fn contradiction<I: Debug, O: Debug>(
         let answer = output
             .as_ref()
             .map_or("no answer".to_owned(), |output| format!("{output:?}"));
-        let end = returned.map_or("…".to_owned(), |at| at.to_string());
+        let end = returned.map_or("…".to_owned(), |time| time.to_string());
         format!("  process {process}: {input:?} → {answer}  (from {invoked} to {end})\n")
     };
     let mut text = format!(
         "{name} is not linearizable: no order of the calls explains\n{}",
-        line(stuck)
+        format_call(stuck)
     );
     let states: Vec<String> = states
         .iter()
-        .take(STATES_SHOWN)
+        .take(MAX_STATES_SHOWN)
         .map(|state| format!("{state:?}"))
         .collect();
     text += &format!("Just before, the state could be {}.\n", states.join(" or "));
-    if needed.len() > 1 {
+    if counterexample.len() > 1 {
         text += "These calls contradict each other, whatever the others did:\n";
-        text.extend(needed.iter().map(|&number| line(number)));
+        text.extend(counterexample.iter().map(|&call_id| format_call(call_id)));
     }
     text
 }

@@ -1,8 +1,9 @@
 //! The depth-first search for a linearization that the model accepts.
 //!
 //! This is the algorithm of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
-//! Lowe's memoization of dead ends ("Testing for linearizability", 2017). Four rules prune the
-//! search:
+//! Lowe's memoization of dead ends ("Testing for linearizability", 2017). The search builds the
+//! linearization by *placing* one call after another. See module `layout` for the meaning of
+//! *layer*. Four rules prune the search:
 //!
 //! - A read-only operation is placed as soon as it is legal.
 //! - Among equal calls, the call that returns first is placed first, and unanswered calls last.
@@ -18,18 +19,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use self::unanswered::UnansweredPaths;
-use self::used::Used;
+use self::used::UsedCalls;
 use super::effects::UsualEffects;
-use super::layout::{Equal, Layout};
+use super::layout::{CallIndex, OpEquality};
 use super::{Call, Model};
 
 /// How a search ended.
 #[derive(Debug)]
-pub(super) enum Found<S> {
+pub(super) enum SearchResult<S> {
     /// The indices of the calls that took effect, in linearization order.
     Order(Vec<usize>),
-    /// There is no linearization. `call` is the earliest-returning call that no order explains, and
-    /// `states` are the possible states just before it.
+    /// There is no linearization. `call` is the first call, in return order, that cannot be
+    /// linearized, and `states` are the possible states just before it.
     Stuck { call: usize, states: Vec<S> },
     /// The search was stopped after it had placed all calls before `layer`.
     Stopped { layer: usize },
@@ -42,28 +43,29 @@ const DEPTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
 /// backtracks further.
 const RECENT_FRAMES: usize = 256;
 
-/// Searches for a linearization while `should_continue` returns `true` for the number of visited
-/// configurations.
+/// Searches for a linearization. Passes the number of visited configurations to `should_continue`,
+/// and stops when that callback returns `false`.
 pub(super) fn search<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
-    equal: Equal<'_, M::Op>,
+    are_equal: OpEquality<'_, M::Op>,
     should_continue: &mut dyn FnMut(usize) -> bool,
-) -> Found<M::State> {
-    let layout = Layout::new(model, calls, equal);
-    let (mut visited, mut furthest) = (0, 0);
+) -> SearchResult<M::State> {
+    let call_index = CallIndex::new(model, calls, are_equal);
+    let (mut visited, mut max_layer) = (0, 0);
     for (attempt, max_length) in DEPTH_LIMITS.into_iter().enumerate() {
         // Limit the early attempts, so that most of the budget remains for the later ones.
         let is_last = attempt + 1 == DEPTH_LIMITS.len();
-        let attempt_budget = match is_last {
-            true => usize::MAX,
-            false => 4 * visited.max(50 * calls.len() + 20_000),
+        let attempt_budget = if is_last {
+            usize::MAX
+        } else {
+            4 * visited.max(50 * calls.len() + 20_000)
         };
         let mut search = Search {
             model,
             calls,
-            layout: &layout,
-            equal,
+            call_index: &call_index,
+            are_equal,
             max_length,
             hit_length_limit: false,
             is_stopped: false,
@@ -71,19 +73,20 @@ pub(super) fn search<M: Model>(
             dead_ends: BTreeMap::new(),
             frontier: (0, BTreeSet::new()),
             visited,
-            steps: 0,
-            effects: UsualEffects::new(layout.unanswered.len()),
+            unanswered_steps: 0,
+            effects: UsualEffects::new(call_index.unanswered.len()),
         };
-        let found = search.run(&mut |visited| visited < attempt_budget && should_continue(visited));
+        let linearization =
+            search.run(&mut |visited| visited < attempt_budget && should_continue(visited));
         visited = search.visited;
-        furthest = furthest.max(search.frontier.0);
-        match found {
-            Some(order) => return Found::Order(order),
+        max_layer = max_layer.max(search.frontier.0);
+        match linearization {
+            Some(order) => return SearchResult::Order(order),
             None if search.is_stopped || search.hit_length_limit => {}
             None => {
                 let (layer, states) = search.frontier;
-                return Found::Stuck {
-                    call: layout.answered[layer as usize],
+                return SearchResult::Stuck {
+                    call: call_index.answered[layer as usize],
                     states: states.iter().map(|state| (**state).clone()).collect(),
                 };
             }
@@ -92,8 +95,8 @@ pub(super) fn search<M: Model>(
             break;
         }
     }
-    Found::Stopped {
-        layer: furthest as usize,
+    SearchResult::Stopped {
+        layer: max_layer as usize,
     }
 }
 
@@ -106,32 +109,32 @@ struct Configuration<S> {
     /// The answered calls beyond the layer that have already been placed, in ascending order.
     placed: Vec<u32>,
     /// The unanswered calls that have taken effect.
-    used: Used,
+    used: UsedCalls,
     /// The calls that were placed since the previous configuration, in order.
     steps: Vec<usize>,
 }
 
 /// An entry of the search stack.
 struct Frame<S> {
-    at: Configuration<S>,
-    /// The untried moves, most promising last.
+    config: Configuration<S>,
+    /// The successor configurations that have not been tried yet, most promising last.
     moves: Vec<Configuration<S>>,
     /// The number of moves that were dropped to save memory. They are recomputed if the search
     /// backtracks to this frame.
-    dropped: usize,
+    dropped_move_count: usize,
     /// The paths through unanswered calls, which are explored after all other moves have failed.
     paths: Option<Box<UnansweredPaths<S>>>,
 }
 
-/// The known dead ends. Maps a layer, the placed calls and a state to the sets of used unanswered
-/// calls with which they failed.
-type DeadEnds<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<Used>>;
+/// The known dead ends. The key is a layer, the placed calls and a state. The value lists each set
+/// of used unanswered calls for which the search failed from there.
+type DeadEnds<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<UsedCalls>>;
 
 struct Search<'a, M: Model> {
     model: &'a M,
     calls: &'a [Call<&'a M::Op>],
-    layout: &'a Layout,
-    equal: Equal<'a, M::Op>,
+    call_index: &'a CallIndex,
+    are_equal: OpEquality<'a, M::Op>,
     /// The maximum length of a sequence of unanswered calls.
     max_length: usize,
     /// Whether the length limit cut off a sequence of unanswered calls.
@@ -142,8 +145,8 @@ struct Search<'a, M: Model> {
     /// The highest layer reached, and the states there.
     frontier: (u32, BTreeSet<Rc<M::State>>),
     visited: usize,
-    /// The number of steps through unanswered calls.
-    steps: usize,
+    /// The number of model steps executed for unanswered calls.
+    unanswered_steps: usize,
     effects: UsualEffects<M::State>,
 }
 
@@ -154,22 +157,26 @@ impl<M: Model> Search<'_, M> {
             layer: 0,
             state: Rc::new(self.model.initial()),
             placed: Vec::new(),
-            used: Used::default(),
+            used: UsedCalls::default(),
             steps: Vec::new(),
         };
         let mut next = Some(self.place_reads(root));
-        while let Some(to) = next {
+        while let Some(next_config) = next {
             self.visited += 1;
-            if to.layer == self.layout.layers() {
-                let path = self.path.iter().map(|frame| &frame.at).chain([&to]);
-                return Some(path.flat_map(|at| &at.steps).copied().collect());
+            if next_config.layer == self.call_index.layer_count() {
+                let path = self
+                    .path
+                    .iter()
+                    .map(|frame| &frame.config)
+                    .chain([&next_config]);
+                return Some(path.flat_map(|config| &config.steps).copied().collect());
             }
             if !should_continue(self.visited) {
                 self.is_stopped = true;
                 return None;
             }
-            if !self.is_dead_end(&to) {
-                self.enter(to);
+            if !self.is_dead_end(&next_config) {
+                self.push_frame(next_config);
             }
             next = self.next_move(should_continue);
         }
@@ -177,26 +184,26 @@ impl<M: Model> Search<'_, M> {
     }
 
     fn op(&self, answered: u32) -> &M::Op {
-        self.calls[self.layout.answered[answered as usize]].op
+        self.calls[self.call_index.answered[answered as usize]].op
     }
 
-    fn enter(&mut self, at: Configuration<M::State>) {
-        if at.layer > self.frontier.0 {
-            self.frontier = (at.layer, BTreeSet::new());
+    fn push_frame(&mut self, config: Configuration<M::State>) {
+        if config.layer > self.frontier.0 {
+            self.frontier = (config.layer, BTreeSet::new());
         }
-        if at.layer == self.frontier.0 {
-            self.frontier.1.insert(at.state.clone());
+        if config.layer == self.frontier.0 {
+            self.frontier.1.insert(config.state.clone());
         }
-        let moves = self.moves(&at);
+        let moves = self.moves(&config);
         self.path.push(Frame {
-            at,
+            config,
             moves,
-            dropped: 0,
+            dropped_move_count: 0,
             paths: None,
         });
-        let old = self.path.iter_mut().nth_back(RECENT_FRAMES);
-        if let Some(old) = old.filter(|old| old.paths.is_none()) {
-            old.dropped += std::mem::take(&mut old.moves).len();
+        let old_frame = self.path.iter_mut().nth_back(RECENT_FRAMES);
+        if let Some(old_frame) = old_frame.filter(|old_frame| old_frame.paths.is_none()) {
+            old_frame.dropped_move_count += std::mem::take(&mut old_frame.moves).len();
         }
     }
 
@@ -207,9 +214,11 @@ impl<M: Model> Search<'_, M> {
         should_continue: &mut dyn FnMut(usize) -> bool,
     ) -> Option<Configuration<M::State>> {
         while let Some(mut frame) = self.path.pop() {
-            if frame.dropped > 0 {
-                frame.moves = self.moves(&frame.at);
-                frame.moves.truncate(std::mem::take(&mut frame.dropped));
+            if frame.dropped_move_count > 0 {
+                frame.moves = self.moves(&frame.config);
+                frame
+                    .moves
+                    .truncate(std::mem::take(&mut frame.dropped_move_count));
             }
             while frame.moves.is_empty() && self.extend_paths(&mut frame, should_continue) {}
             if self.is_stopped {
@@ -219,73 +228,73 @@ impl<M: Model> Search<'_, M> {
                 self.path.push(frame);
                 return Some(next);
             }
-            self.record_dead_end(frame.at);
+            self.record_dead_end(frame.config);
         }
         None
     }
 
-    /// Places the calls that involve no choice, layer by layer: pending reads that are legal in the
-    /// current state.
-    fn place_reads(&self, mut at: Configuration<M::State>) -> Configuration<M::State> {
-        while at.layer < self.layout.layers() {
-            for &call in self.layout.pending(at.layer) {
-                if let Err(place) = at.placed.binary_search(&call)
+    /// Places all pending reads that are legal in the current state, and advances the layer as far
+    /// as possible. Placing such a read never rules out a linearization.
+    fn place_reads(&self, mut config: Configuration<M::State>) -> Configuration<M::State> {
+        while config.layer < self.call_index.layer_count() {
+            for &call in self.call_index.pending(config.layer) {
+                if let Err(position) = config.placed.binary_search(&call)
                     && self.model.is_read(self.op(call))
-                    && !self.model.step(&at.state, self.op(call)).is_empty()
+                    && !self.model.step(&config.state, self.op(call)).is_empty()
                 {
-                    at.placed.insert(place, call);
-                    at.steps.push(self.layout.answered[call as usize]);
+                    config.placed.insert(position, call);
+                    config.steps.push(self.call_index.answered[call as usize]);
                 }
             }
-            if at.placed.first() != Some(&at.layer) {
+            if config.placed.first() != Some(&config.layer) {
                 break;
             }
-            at.placed.remove(0);
-            at.layer += 1;
+            config.placed.remove(0);
+            config.layer += 1;
         }
-        at
+        config
     }
 
     /// Returns the moves that place one answered call, in descending order of return time.
-    fn moves(&self, at: &Configuration<M::State>) -> Vec<Configuration<M::State>> {
+    fn moves(&self, config: &Configuration<M::State>) -> Vec<Configuration<M::State>> {
         let mut moves = Vec::new();
-        let open: Vec<u32> = self.open(at).collect();
-        for (i, &call) in open.iter().enumerate().rev() {
-            let is_duplicate = |&earlier: &u32| (self.equal)(self.op(earlier), self.op(call));
-            if open[..i].iter().any(is_duplicate) {
+        let unplaced: Vec<u32> = self.unplaced_calls(config).collect();
+        for (i, &call) in unplaced.iter().enumerate().rev() {
+            let is_duplicate = |&earlier: &u32| (self.are_equal)(self.op(earlier), self.op(call));
+            if unplaced[..i].iter().any(is_duplicate) {
                 continue;
             }
-            for state in self.model.step(&at.state, self.op(call)) {
-                let mut to = at.clone();
-                to.state = Rc::new(state);
-                let place = to.placed.partition_point(|&other| other < call);
-                to.placed.insert(place, call);
-                to.steps = vec![self.layout.answered[call as usize]];
-                moves.push(self.place_reads(to));
+            for state in self.model.step(&config.state, self.op(call)) {
+                let mut next_config = config.clone();
+                next_config.state = Rc::new(state);
+                let position = next_config.placed.partition_point(|&other| other < call);
+                next_config.placed.insert(position, call);
+                next_config.steps = vec![self.call_index.answered[call as usize]];
+                moves.push(self.place_reads(next_config));
             }
         }
         moves
     }
 
     /// Returns the pending calls that have not been placed yet.
-    fn open(&self, at: &Configuration<M::State>) -> impl Iterator<Item = u32> {
-        let pending = self.layout.pending(at.layer).iter().copied();
-        pending.filter(|call| at.placed.binary_search(call).is_err())
+    fn unplaced_calls(&self, config: &Configuration<M::State>) -> impl Iterator<Item = u32> {
+        let pending = self.call_index.pending(config.layer).iter().copied();
+        pending.filter(|call| config.placed.binary_search(call).is_err())
     }
 
-    fn is_dead_end(&self, at: &Configuration<M::State>) -> bool {
-        let used_sets = self
-            .dead_ends
-            .get(&(at.layer, at.placed.clone(), at.state.clone()));
-        used_sets.is_some_and(|used_sets| used_sets.iter().any(|used| at.used.includes(used)))
+    fn is_dead_end(&self, config: &Configuration<M::State>) -> bool {
+        let used_sets =
+            self.dead_ends
+                .get(&(config.layer, config.placed.clone(), config.state.clone()));
+        used_sets.is_some_and(|used_sets| used_sets.iter().any(|used| config.used.includes(used)))
     }
 
-    fn record_dead_end(&mut self, at: Configuration<M::State>) {
+    fn record_dead_end(&mut self, config: Configuration<M::State>) {
         let used_sets = self
             .dead_ends
-            .entry((at.layer, at.placed, at.state))
+            .entry((config.layer, config.placed, config.state))
             .or_default();
-        used_sets.retain(|used| !used.includes(&at.used));
-        used_sets.push(at.used);
+        used_sets.retain(|used| !used.includes(&config.used));
+        used_sets.push(config.used);
     }
 }

@@ -11,10 +11,11 @@ impl Model for Register {
         0
     }
 
-    fn step(&self, state: &u32, &(writes, value): &(bool, u32)) -> Vec<u32> {
-        match writes || *state == value {
-            true => vec![value],
-            false => Vec::new(),
+    fn step(&self, state: &u32, &(is_write, value): &(bool, u32)) -> Vec<u32> {
+        if is_write || *state == value {
+            vec![value]
+        } else {
+            Vec::new()
         }
     }
 }
@@ -28,36 +29,42 @@ fn call(op: (bool, u32), invoked: usize, returned: Option<usize>) -> Call<(bool,
 }
 
 #[test]
-fn read_that_overlaps_a_write_may_see_either_value() {
-    for seen in [0, 1] {
-        let calls = [call((true, 1), 0, Some(3)), call((false, seen), 1, Some(2))];
+fn concurrent_read_may_see_either_value() {
+    for read_value in [0, 1] {
+        let calls = [
+            call((true, 1), 0, Some(3)),
+            call((false, read_value), 1, Some(2)),
+        ];
         assert_eq!(linearize(&Register, &calls, 100), Outcome::Linearizable);
     }
 }
 
 #[test]
-fn read_after_a_write_must_see_it() {
+fn read_must_see_completed_write() {
     let calls = [call((true, 1), 0, Some(1)), call((false, 0), 2, Some(3))];
     assert_eq!(linearize(&Register, &calls, 100), Outcome::Stuck(1));
 }
 
 #[test]
 fn unanswered_write_may_take_effect_at_any_time_or_never() {
-    for seen in [[0, 0], [0, 1], [1, 1]] {
+    for read_value in [[0, 0], [0, 1], [1, 1]] {
         let mut calls = vec![call((true, 1), 0, None)];
-        calls.extend((0..2).map(|i| call((false, seen[i]), 2 * i + 1, Some(2 * i + 2))));
+        calls.extend((0..2).map(|i| call((false, read_value[i]), 2 * i + 1, Some(2 * i + 2))));
         assert_eq!(linearize(&Register, &calls, 100), Outcome::Linearizable);
     }
-    let undone = [
+    let reverted_write = [
         call((true, 1), 0, None),
         call((false, 1), 1, Some(2)),
         call((false, 0), 3, Some(4)),
     ];
-    assert_eq!(linearize(&Register, &undone, 100), Outcome::Stuck(2));
+    assert_eq!(
+        linearize(&Register, &reverted_write, 100),
+        Outcome::Stuck(2)
+    );
 }
 
 #[test]
-fn search_that_spends_its_budget_is_undecided() {
+fn exhausted_budget_gives_undecided_outcome() {
     let mut calls: Vec<_> = (0..12).map(|i| call((true, i), 0, None)).collect();
     calls.extend((0..12).map(|i| call((false, i), 1, Some(2 + i as usize))));
     assert_eq!(linearize(&Register, &calls, 5), Outcome::Undecided);
@@ -66,22 +73,22 @@ fn search_that_spends_its_budget_is_undecided() {
 
 /// With hundreds of unanswered writes, the search has hundreds of choices before each read.
 #[test]
-fn unanswered_calls_do_not_multiply_the_search() {
-    for values in [4, 1000] {
+fn many_unanswered_calls_stay_within_budget() {
+    for value_count in [4, 1000] {
         let mut calls: Vec<_> = (0..200)
-            .map(|i| call((true, i % values), 0, None))
+            .map(|i| call((true, i % value_count), 0, None))
             .collect();
         for i in 0..100 {
-            let at = 10 * i + 1;
-            calls.push(call((true, 5000 + i as u32), at, Some(at + 4)));
-            calls.push(call((true, 6000 + i as u32), at + 1, Some(at + 3)));
-            calls.push(call((false, 5000 + i as u32), at + 5, Some(at + 6)));
+            let start = 10 * i + 1;
+            calls.push(call((true, 5000 + i as u32), start, Some(start + 4)));
+            calls.push(call((true, 6000 + i as u32), start + 1, Some(start + 3)));
+            calls.push(call((false, 5000 + i as u32), start + 5, Some(start + 6)));
         }
         assert_eq!(linearize(&Register, &calls, 100_000), Outcome::Linearizable);
         calls.push(call((false, 5000), 2000, Some(2001)));
         let answer = judge(&Register, &calls, &mut |visited| visited < 300_000);
         let Answer::Contradiction {
-            calls: needed,
+            calls: counterexample,
             stuck,
             states,
         } = answer
@@ -89,12 +96,12 @@ fn unanswered_calls_do_not_multiply_the_search() {
             panic!("expected a contradiction for a stale read: {answer:?}");
         };
         assert_eq!((stuck, states), (calls.len() - 1, vec![5099]));
-        assert!(needed.contains(&stuck));
+        assert!(counterexample.contains(&stuck));
     }
 }
 
 #[test]
-fn contradiction_omits_irrelevant_calls() {
+fn counterexample_omits_irrelevant_calls() {
     let mut calls: Vec<_> = (0..20)
         .map(|i| call((true, i), 2 * i as usize, Some(2 * i as usize + 1)))
         .collect();
@@ -102,16 +109,18 @@ fn contradiction_omits_irrelevant_calls() {
     calls.push(call((false, 7), 100, Some(101)));
     let answer = judge(&Register, &calls, &mut |_| true);
     let Answer::Contradiction {
-        calls: needed,
+        calls: counterexample,
         stuck: 21,
         states,
     } = answer
     else {
         panic!("{answer:?}");
     };
-    // The contradiction consists of the write of the value that was read, one later write, and the
-    // read.
-    assert!(matches!(needed[..], [7, 8..20, 21]), "{needed:?}");
+    // The counterexample has three calls: the write of 7, one later write, and the read of 7.
+    assert!(
+        matches!(counterexample[..], [7, 8..20, 21]),
+        "{counterexample:?}"
+    );
     assert_eq!(states, [19]);
 }
 

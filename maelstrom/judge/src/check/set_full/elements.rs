@@ -9,9 +9,10 @@ use crate::edn::Value;
 #[derive(Clone, Debug)]
 pub(super) struct Element<'h> {
     pub value: &'h Value,
-    /// The index of the invocation of the element's first add.
-    added: usize,
-    /// The index of the first completion that proved that the element exists.
+    /// The invocation index of the element's first add.
+    add_invocation: usize,
+    /// The index of the first completion that proved the element's existence: an acknowledged add
+    /// or a read.
     pub known: Option<usize>,
     /// The last read that contained the element.
     pub last_present: Option<usize>,
@@ -22,8 +23,8 @@ pub(super) struct Element<'h> {
     pub is_missed_at_end: bool,
     /// The highest number of copies in a single read.
     pub copies_max: usize,
-    /// The completion of the most recently processed read that contained the element. `copies` is
-    /// the number of copies in that read.
+    /// The completion index of the most recently processed read that contained the element.
+    /// `copies` is the number of copies in that read.
     counted_read: Option<usize>,
     copies: usize,
 }
@@ -45,7 +46,7 @@ pub(super) struct Read<'h> {
     pub completion: usize,
 }
 
-/// Every element whose add was invoked, in invocation order.
+/// All elements that clients tried to add, in invocation order.
 #[derive(Default)]
 pub(super) struct Elements<'h> {
     elements: Vec<Element<'h>>,
@@ -55,10 +56,10 @@ pub(super) struct Elements<'h> {
 impl<'h> Elements<'h> {
     /// Records the invocation of an add. Invocations must be recorded in history order.
     pub fn insert(&mut self, value: &'h Value, invocation: usize) {
-        if self.indices.of(value) == self.elements.len() {
+        if self.indices.intern(value) == self.elements.len() {
             self.elements.push(Element {
                 value,
-                added: invocation,
+                add_invocation: invocation,
                 known: None,
                 last_present: None,
                 last_absent: None,
@@ -79,19 +80,19 @@ impl<'h> Elements<'h> {
 
     /// Processes the reads. All adds must have been recorded first.
     ///
-    /// Reads are processed in reverse invocation order. The first read found to miss an element is
-    /// therefore the last read that missed it, and the element needs no further visits. Until then,
-    /// the element is visited only for reads that contain it. The running time is thus linear in
+    /// Reads are processed in reverse invocation order. The first miss found for an element is
+    /// therefore its last miss in the history, and the element need not be visited again. Every
+    /// earlier visit is for a read that contains the element. The running time is thus linear in
     /// the total length of all reads, even if many reads are short.
     pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
-        let mut never_missed = Remaining::all(self.elements.len());
+        let mut never_missed = ShrinkingSet::with_len(self.elements.len());
         for read in &reads {
             self.record_read(read);
             // Ignore the elements whose add began after the read completed.
             let end = self
                 .elements
-                .partition_point(|element| element.added < read.completion);
+                .partition_point(|element| element.add_invocation < read.completion);
             never_missed.retain_before(end, |index| {
                 let element = &mut self.elements[index];
                 let is_present = element.counted_read == Some(read.completion);
@@ -110,7 +111,7 @@ impl<'h> Elements<'h> {
                 continue;
             };
             let element = &mut self.elements[index];
-            if element.added > read.completion {
+            if element.add_invocation > read.completion {
                 continue;
             }
             element.mark_known(read.completion);
@@ -126,13 +127,13 @@ impl<'h> Elements<'h> {
 
     /// Returns all elements, sorted by value. `final_phase` is the index of the first operation of
     /// the final phase, if there is one.
-    pub fn sorted(self, final_phase: Option<usize>) -> Vec<Element<'h>> {
+    pub fn into_sorted(self, final_phase: Option<usize>) -> Vec<Element<'h>> {
         let mut elements = self.elements;
-        if let Some(begin) = final_phase {
+        if let Some(start) = final_phase {
             for element in &mut elements {
-                let was_known = element.known.is_some_and(|known| known < begin);
-                // If any final read misses the element, then the last read that misses it is final.
-                element.is_missed_at_end = was_known && element.last_absent >= Some(begin);
+                let was_known = element.known.is_some_and(|known| known < start);
+                // Final reads come last, so checking the element's last miss is enough.
+                element.is_missed_at_end = was_known && element.last_absent >= Some(start);
             }
         }
         elements.sort_by_key(|element| element.value);
@@ -141,15 +142,15 @@ impl<'h> Elements<'h> {
 }
 
 /// A set of indices that supports only removal, stored as a linked list in ascending order.
-struct Remaining {
+struct ShrinkingSet {
     /// `next[0]` is the first index, and `next[i + 1]` is the successor of index `i`.
     next: Vec<u32>,
 }
 
-impl Remaining {
+impl ShrinkingSet {
     /// Creates the set `0..count`.
-    fn all(count: usize) -> Remaining {
-        Remaining {
+    fn with_len(count: usize) -> ShrinkingSet {
+        ShrinkingSet {
             next: (0..=count as u32).collect(),
         }
     }
@@ -159,9 +160,10 @@ impl Remaining {
         let mut link = 0;
         while (self.next[link] as usize) < end {
             let index = self.next[link] as usize;
-            match keep(index) {
-                true => link = index + 1,
-                false => self.next[link] = self.next[index + 1],
+            if keep(index) {
+                link = index + 1;
+            } else {
+                self.next[link] = self.next[index + 1];
             }
         }
     }

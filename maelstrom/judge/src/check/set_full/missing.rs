@@ -10,15 +10,16 @@ use crate::history::{History, Kind, Operation};
 /// The maximum number of values listed per group.
 const MAX_LISTED: usize = 10;
 
-/// The maximum number of groups described. With 25 nodes, nearly every value may have its own
-/// group.
+/// The maximum number of groups to describe. A group consists of the values that are missing on the
+/// same nodes. With 25 nodes, nearly every value may have its own group.
 const GROUPS_MAX: usize = 3;
 
-/// The number of nodes that are named in a large group.
+/// The number of node names to print if a group has many nodes.
 const NAMES_MAX: usize = 3;
 
 /// Returns sentences that describe where the lost elements are missing. Elements that are missing
-/// on the same nodes form one group. Also lists the values in the last reads that were never added.
+/// on the same nodes form one group. Also lists any values that the last reads returned but that no
+/// client added.
 pub(super) fn describe(
     history: &History,
     elements: &[Element],
@@ -28,12 +29,12 @@ pub(super) fn describe(
     let reads = history
         .clients()
         .filter(|op| op.kind == Kind::Ok && op.f == "read");
-    let named = reads.map(|read| {
+    let reads_by_name = reads.map(|read| {
         let process = || format!("process {}", read.process);
         (node_of(read.process).unwrap_or_else(process), read)
     });
     // Keep the last read of each node, or of each process if the nodes are unknown.
-    let last_reads: BTreeMap<String, &Operation> = named.collect();
+    let last_reads: BTreeMap<String, &Operation> = reads_by_name.collect();
     let read_values = last_reads.iter().map(|(name, read)| {
         let values = read.value.as_seq().unwrap_or_default();
         (name, values.iter().collect())
@@ -51,7 +52,7 @@ pub(super) fn describe(
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     groups.sort_by_key(|(_, values)| std::cmp::Reverse(values.len()));
-    let others = groups.split_off(groups.len().min(GROUPS_MAX));
+    let omitted_groups = groups.split_off(groups.len().min(GROUPS_MAX));
     let groups = groups.into_iter().map(|(names, values)| {
         let count = values.len();
         let subject = match count {
@@ -64,15 +65,15 @@ pub(super) fn describe(
             // Use different wording for processes, which read values but do not store them.
             _ if names[0].starts_with("process ") => {
                 let plural = if count == 1 { "" } else { "s" };
-                let (readers, values) = (first_names(&names), format_values(&values));
+                let (readers, values) = (format_names(&names), format_values(&values));
                 return format!("{readers} did not read {count} value{plural}: {values}");
             }
-            _ => format!("on {}", first_names(&names)),
+            _ => format!("on {}", format_names(&names)),
         };
         format!("{subject} {location}: {}", format_values(&values))
     });
     let mut lines: Vec<String> = groups.collect();
-    match others.iter().map(|(_, values)| values.len()).sum() {
+    match omitted_groups.iter().map(|(_, values)| values.len()).sum() {
         0 => {}
         1 => lines.push("1 more value is missing elsewhere".to_owned()),
         count => lines.push(format!("{count} more values are missing elsewhere")),
@@ -93,7 +94,7 @@ pub(super) fn describe(
 }
 
 /// Formats the first few names and counts the rest: `n0, n1, n2 and 21 others`.
-fn first_names(names: &[&str]) -> String {
+fn format_names(names: &[&str]) -> String {
     match names.split_at_checked(NAMES_MAX) {
         Some((first, others @ [_, _, ..])) => {
             format!("{} and {} others", first.join(", "), others.len())
@@ -103,13 +104,13 @@ fn first_names(names: &[&str]) -> String {
 }
 
 fn format_values(values: &[&Value]) -> String {
-    let mut shown: Vec<String> = values
+    let mut texts: Vec<String> = values
         .iter()
         .take(MAX_LISTED)
         .map(ToString::to_string)
         .collect();
     if values.len() > MAX_LISTED {
-        shown.push("…".to_owned());
+        texts.push("…".to_owned());
     }
-    shown.join(", ")
+    texts.join(", ")
 }

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use super::elements::Element;
-use super::{LostElement, NodeOf, Outcome, SetAnalysis, StaleElement, WORST, missing};
+use super::{LostElement, NodeOf, Outcome, SetAnalysis, StaleElement, WORST_STALE_MAX, missing};
 use crate::chart::{Chart, Group};
 use crate::check::findings::indented;
 use crate::check::{Analysis, Contradiction, Figure, Finding, Flaw, Verdict, cite};
@@ -20,7 +20,7 @@ const MAX_CONTRADICTIONS: usize = 20;
 /// Summarizes the outcomes of `elements`, which must be in ascending order.
 pub(super) fn analyze(
     history: &History,
-    add: &str,
+    add_function: &str,
     elements: Vec<Element>,
     node_of: &NodeOf<'_>,
 ) -> SetAnalysis {
@@ -32,9 +32,9 @@ pub(super) fn analyze(
         .map(|e| (latency(e), e))
         .collect();
     let stale = stable.iter().filter(|(latency, _)| !latency.is_zero());
-    let mut worst: Vec<_> = stale.clone().collect();
-    worst.sort_by_key(|(latency, element)| Reverse((*latency, element.value)));
-    let worst = worst.into_iter().take(WORST);
+    let mut worst_stale: Vec<_> = stale.clone().collect();
+    worst_stale.sort_by_key(|(latency, element)| Reverse((*latency, element.value)));
+    let worst_stale = worst_stale.into_iter().take(WORST_STALE_MAX);
 
     let lost: Vec<_> = with_outcome(Outcome::Lost).collect();
     let lost_latency = |element: &&Element| element.latency(history, element.last_present);
@@ -51,7 +51,7 @@ pub(super) fn analyze(
         lines.push(format!("lost elements: {}{examples}", lost.len()));
         Some(lines.join("\n"))
     } else if stable.is_empty() {
-        Some(explain_unknown(history, add, elements.len()))
+        Some(explain_unknown(history, add_function, elements.len()))
     } else {
         None
     };
@@ -62,8 +62,10 @@ pub(super) fn analyze(
         lost_elements: lost_elements(history, &lost),
         never_read: values(Outcome::NeverRead),
         stale: stale.clone().map(|(_, e)| e.value.clone()).collect(),
-        worst_stale: worst
-            .filter_map(|(latency, element)| stale_element(history, add, element, *latency))
+        worst_stale: worst_stale
+            .filter_map(|(latency, element)| {
+                stale_element(history, add_function, element, *latency)
+            })
             .collect(),
         repeated: elements
             .iter()
@@ -98,21 +100,22 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
 }
 
 /// Returns the sorted upper bounds on the stable latencies. A bound is the time from when an
-/// element became known to the completion of the first read after the last read that missed it.
+/// element became known until the end of one particular read: the first read invoked after the
+/// element was last missed.
 fn stable_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
     let reads = history.pairs().filter(|(op, _)| op.f == "read");
     let reads: Vec<(usize, Duration)> = reads
         .filter_map(|(invocation, completion)| {
-            let answer = completion.filter(|done| done.kind == Kind::Ok)?;
-            Some((invocation.index, answer.time))
+            let response = completion.filter(|op| op.kind == Kind::Ok)?;
+            Some((invocation.index, response.time))
         })
         .collect();
     let bounds = stable.iter().filter_map(|(_, element)| {
         let known = element.known?;
-        let after = element.last_absent.unwrap_or(0).max(known);
-        let next = reads.partition_point(|(invoked, _)| *invoked <= after);
-        let (_, answered) = reads.get(next)?;
-        Some(answered.saturating_sub(history.get(known)?.time))
+        let lower_bound = element.last_absent.unwrap_or(0).max(known);
+        let next = reads.partition_point(|(invocation_index, _)| *invocation_index <= lower_bound);
+        let (_, completion_time) = reads.get(next)?;
+        Some(completion_time.saturating_sub(history.get(known)?.time))
     });
     sorted(bounds)
 }
@@ -125,12 +128,12 @@ fn sorted(latencies: impl Iterator<Item = Duration>) -> Vec<Duration> {
 
 fn stale_element(
     history: &History,
-    add: &str,
+    add_function: &str,
     element: &Element,
     stable_latency: Duration,
 ) -> Option<StaleElement> {
     let mut known = history.get(element.known?)?.clone();
-    if known.f == add {
+    if known.f == add_function {
         // The results always use `add`, even if the workload has another name for it.
         known.f = "add".into();
     }
@@ -145,32 +148,32 @@ fn stale_element(
 /// Describes a lost element with the operations that prove the loss.
 fn contradiction(history: &History, element: &Element) -> Contradiction {
     // Explanations and reports refer to an operation by its completion.
-    let cited = |index: Option<usize>| {
+    let cite_completion = |index: Option<usize>| {
         let entry = history.get(index?)?;
         Some(cite(history.completion(entry).unwrap_or(entry)))
     };
-    let known = cited(element.known).unwrap_or_default();
+    let known = cite_completion(element.known).unwrap_or_default();
     let verb = match element.known.and_then(|i| history.get(i)) {
         Some(op) if op.f == "read" => "first read by",
         _ => "acknowledged to",
     };
-    let present = match cited(element.last_present) {
+    let present = match cite_completion(element.last_present) {
         Some(read) => format!("last read by {read}"),
         None => "never read".to_owned(),
     };
-    let absent = cited(element.last_absent).unwrap_or_default();
+    let absent = cite_completion(element.last_absent).unwrap_or_default();
     let value = element.value;
     let text = format!("value {value}: {verb} {known}, {present}, missing for {absent}");
-    let proof = [element.known, element.last_present, element.last_absent];
-    let proof: Vec<usize> = proof.into_iter().flatten().collect();
-    Contradiction::new("lost", text, proof).about(Flaw::Lost, None, vec![value.clone()])
+    let evidence = [element.known, element.last_present, element.last_absent];
+    let evidence: Vec<usize> = evidence.into_iter().flatten().collect();
+    Contradiction::new("lost", text, evidence).about(Flaw::Lost, None, vec![value.clone()])
 }
 
-fn explain_unknown(history: &History, add: &str, attempted: usize) -> String {
-    let completed = |op: &&Operation| op.kind == Kind::Ok && op.f == "read";
-    let reads = history.clients().filter(completed).count();
+fn explain_unknown(history: &History, add_function: &str, attempt_count: usize) -> String {
+    let is_ok_read = |op: &&Operation| op.kind == Kind::Ok && op.f == "read";
+    let reads = history.clients().filter(is_ok_read).count();
     format!(
-        "no value became stable, so nothing was tested ({add} operations: {attempted}, completed reads: {reads})"
+        "no value became stable, so nothing was tested ({add_function} operations: {attempt_count}, completed reads: {reads})"
     )
 }
 
@@ -183,13 +186,13 @@ impl Analysis for SetAnalysis {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let proofs = self.lost_elements.iter().flat_map(|element| {
+        let evidence = self.lost_elements.iter().flat_map(|element| {
             let known = [Some(element.known), element.last_present];
             known.into_iter().flatten().chain([element.last_absent])
         });
-        let proofs: Vec<usize> = proofs.collect();
+        let evidence: Vec<usize> = evidence.collect();
         let lost = self.explanation.iter().filter(|_| !self.lost.is_empty());
-        lost.map(|text| Finding::new("lost", text, &*proofs))
+        lost.map(|text| Finding::new("lost", text, &*evidence))
             .collect()
     }
 
@@ -222,8 +225,8 @@ impl Analysis for SetAnalysis {
                 "worst-stale",
                 Value::list(self.worst_stale.iter().map(StaleElement::to_edn)),
             ),
-            // These two fields are always empty, to match Maelstrom, which has them but never fills
-            // them in.
+            // Maelstrom reports these two fields but always leaves them empty, so this checker does
+            // too.
             ("duplicated-count", 0.into()),
             ("duplicated", Value::map([])),
         ];
@@ -231,8 +234,10 @@ impl Analysis for SetAnalysis {
             ("stable-latencies", &self.stable_latencies),
             ("lost-latencies", &self.lost_latencies),
         ];
-        let latencies = latencies.into_iter().filter(|(_, all)| !all.is_empty());
-        entries.extend(latencies.map(|(name, all)| (name, quantiles(all))));
+        let latencies = latencies
+            .into_iter()
+            .filter(|(_, samples)| !samples.is_empty());
+        entries.extend(latencies.map(|(name, samples)| (name, quantiles(samples))));
         Value::map(entries)
     }
 

@@ -20,32 +20,32 @@ fn outcome_of(text: &str) -> (Outcome, Option<u128>) {
     }
 }
 
-const ADDED: &str = "0 invoke add 5
+const ACKED_ADD: &str = "0 invoke add 5
                      0 ok add 5\n";
 
 #[test]
-fn an_element_that_the_last_read_shows_is_stable() {
+fn element_in_last_read_is_stable() {
     let read = "1 invoke read nil\n1 ok read [5]";
     assert_eq!(
-        outcome_of(&format!("{ADDED}{read}")),
+        outcome_of(&format!("{ACKED_ADD}{read}")),
         (Outcome::Stable, Some(0))
     );
 }
 
 #[test]
-fn an_element_that_the_last_read_misses_is_lost() {
+fn element_missing_from_last_read_is_lost() {
     let read = "1 invoke read nil\n1 ok read []";
     assert_eq!(
-        outcome_of(&format!("{ADDED}{read}")),
+        outcome_of(&format!("{ACKED_ADD}{read}")),
         (Outcome::Lost, Some(0))
     );
 }
 
 #[test]
-fn an_early_read_that_misses_an_element_only_delays_its_stability() {
+fn early_miss_only_increases_stable_latency() {
     // The element is known at 10 ms, and the read that misses it begins at 20 ms.
     let text = format!(
-        "{ADDED}1 invoke read nil
+        "{ACKED_ADD}1 invoke read nil
          1 ok read []
          1 invoke read nil
          1 ok read [5]"
@@ -71,9 +71,9 @@ fn an_early_read_that_misses_an_element_only_delays_its_stability() {
 }
 
 #[test]
-fn an_element_that_disappears_is_lost() {
+fn disappearing_element_is_lost() {
     let text = format!(
-        "{ADDED}1 invoke read nil :time 30000000
+        "{ACKED_ADD}1 invoke read nil :time 30000000
          1 ok read [5]
          1 invoke read nil
          1 ok read []"
@@ -87,11 +87,12 @@ fn an_element_that_disappears_is_lost() {
     );
 }
 
-/// Checks a history with two final reads. The read that begins first misses the element.
-fn final_reads(add_end: &str, second: &str) -> SetAnalysis {
+/// Checks a history with two final reads. The read that begins first misses the element, and
+/// `second` is the completion of the other read.
+fn check_final_reads(add_completion: &str, second: &str) -> SetAnalysis {
     analyze(&format!(
         "0 invoke add 5
-         {add_end}
+         {add_completion}
          1 invoke read nil :final? true
          2 invoke read nil :final? true
          1 ok read [] :final? true
@@ -100,8 +101,8 @@ fn final_reads(add_end: &str, second: &str) -> SetAnalysis {
 }
 
 #[test]
-fn acknowledged_element_that_any_final_read_misses_is_lost() {
-    let analysis = final_reads("0 ok add 5", "ok read [5]");
+fn acked_element_missing_from_any_final_read_is_lost() {
+    let analysis = check_final_reads("0 ok add 5", "ok read [5]");
     assert_eq!(analysis.lost, [5.into()]);
     assert_eq!(analysis.verdict(), Verdict::Invalid);
     let text = analysis.explanation().unwrap();
@@ -113,13 +114,13 @@ fn acknowledged_element_that_any_final_read_misses_is_lost() {
 }
 
 #[test]
-fn final_read_may_miss_what_was_not_known_before_the_final_phase() {
-    let analysis = final_reads("0 info add 5", "ok read [5]");
+fn final_read_may_miss_unacked_element() {
+    let analysis = check_final_reads("0 info add 5", "ok read [5]");
     assert_eq!(analysis.verdict(), Verdict::Valid);
 }
 
 #[test]
-fn final_read_without_an_answer_proves_nothing() {
+fn indeterminate_final_read_is_ignored() {
     let text = "0 invoke add 5
                 0 ok add 5
                 1 invoke read nil :final? true
@@ -130,22 +131,22 @@ fn final_read_without_an_answer_proves_nothing() {
 }
 
 #[test]
-fn reads_are_ordered_by_invocation_and_not_by_completion() {
+fn reads_are_ordered_by_invocation_time() {
     // Process 1 begins before process 2 and ends after it.
-    let overlapping = |first: &str, second: &str| {
+    let check_overlapping_reads = |first: &str, second: &str| {
         outcome_of(&format!(
-            "{ADDED}1 invoke read nil
+            "{ACKED_ADD}1 invoke read nil
              2 invoke read nil
              2 ok read {second}
              1 ok read {first}"
         ))
     };
-    assert_eq!(overlapping("[]", "[5]").0, Outcome::Stable);
-    assert_eq!(overlapping("[5]", "[]").0, Outcome::Lost);
+    assert_eq!(check_overlapping_reads("[]", "[5]").0, Outcome::Stable);
+    assert_eq!(check_overlapping_reads("[5]", "[]").0, Outcome::Lost);
 }
 
 #[test]
-fn a_read_that_began_before_the_element_was_known_may_miss_it() {
+fn concurrent_read_may_miss_element() {
     let text = "1 invoke read nil
                 0 invoke add 5
                 0 ok add 5
@@ -160,7 +161,7 @@ fn a_read_that_began_before_the_element_was_known_may_miss_it() {
 }
 
 #[test]
-fn a_read_that_ended_before_the_add_began_is_ignored() {
+fn read_completed_before_add_is_ignored() {
     let text = "1 invoke read nil
                 1 ok read []
                 0 invoke add 5
@@ -171,17 +172,17 @@ fn a_read_that_ended_before_the_add_began_is_ignored() {
 }
 
 #[test]
-fn a_read_makes_an_unacknowledged_element_known() {
-    for end in ["info add 5", "fail add 5"] {
+fn reading_unacked_element_makes_it_known() {
+    for completion in ["info add 5", "fail add 5"] {
         let text = format!(
             "0 invoke add 5
-             0 {end}
+             0 {completion}
              1 invoke read nil
              1 ok read [5]
              1 invoke read nil
              1 ok read []"
         );
-        assert_eq!(outcome_of(&text).0, Outcome::Lost, "{end}");
+        assert_eq!(outcome_of(&text).0, Outcome::Lost, "{completion}");
         assert!(
             analyze(&text)
                 .explanation()
@@ -200,7 +201,7 @@ fn a_read_makes_an_unacknowledged_element_known() {
 fn verdict_is_unknown_without_stable_elements() {
     for text in [
         "",
-        ADDED,
+        ACKED_ADD,
         "0 invoke add 5\n1 invoke read nil",
         "1 invoke read nil\n1 ok read [5]",
         "0 invoke add 5\n0 info add 5\n1 invoke read nil\n1 info read nil",
@@ -218,8 +219,8 @@ fn verdict_is_unknown_without_stable_elements() {
 }
 
 #[test]
-fn a_read_of_null_is_empty() {
-    let text = format!("{ADDED}1 invoke read nil\n1 ok read nil");
+fn nil_read_is_treated_as_empty() {
+    let text = format!("{ACKED_ADD}1 invoke read nil\n1 ok read nil");
     assert_eq!(outcome_of(&text).0, Outcome::Lost);
 }
 
@@ -242,7 +243,7 @@ fn elements_may_have_mixed_types() {
 #[test]
 fn repeated_elements_are_reported_but_valid() {
     let text = format!(
-        "{ADDED}1 invoke read nil
+        "{ACKED_ADD}1 invoke read nil
          1 ok read [5 7 5 7 5]
          2 invoke read nil
          2 ok read [5 5]"
@@ -250,8 +251,8 @@ fn repeated_elements_are_reported_but_valid() {
     let analysis = analyze(&text);
     assert_eq!(analysis.verdict(), Verdict::Valid);
     assert_eq!(analysis.repeated, [(5.into(), 3)]);
-    let once = analyze(&format!("{ADDED}1 invoke read nil\n1 ok read [5]"));
-    assert!(once.repeated.is_empty());
+    let single_copy = analyze(&format!("{ACKED_ADD}1 invoke read nil\n1 ok read [5]"));
+    assert!(single_copy.repeated.is_empty());
 }
 
 #[test]
@@ -260,7 +261,7 @@ fn latencies_round_down_to_whole_milliseconds() {
     // ns later, and the checker adds one nanosecond.
     for (time, latency) in [(11_999_999, 2), (11_999_998, 1), (9_000_000, 0)] {
         let text = format!(
-            "{ADDED}1 invoke read nil :time {time}
+            "{ACKED_ADD}1 invoke read nil :time {time}
              1 ok read []
              2 invoke read nil
              2 ok read [5]"
@@ -270,7 +271,7 @@ fn latencies_round_down_to_whole_milliseconds() {
 }
 
 #[test]
-fn broadcast_can_serve_as_the_add_function() {
+fn add_function_name_is_configurable() {
     let text = "0 invoke broadcast 5
                 0 ok broadcast 5
                 1 invoke read nil
@@ -283,8 +284,8 @@ fn broadcast_can_serve_as_the_add_function() {
 }
 
 #[test]
-fn long_histories_with_long_reads_are_quick() {
-    // 4,000 adds, each followed by a read of everything so far but the newest element.
+fn long_history_with_large_reads_is_checked_quickly() {
+    // 4,000 adds, each followed by a read of all earlier elements except the newest.
     let read: Vec<_> = (0..4000i64).map(crate::edn::Value::from).collect();
     let mut history = History::default();
     let template = crate::check::tests::operation("0 invoke read nil");
@@ -304,7 +305,7 @@ fn long_histories_with_long_reads_are_quick() {
 }
 
 #[test]
-fn finding_of_a_lost_element_names_the_operations_that_prove_it() {
+fn lost_element_finding_cites_evidence() {
     let analysis = check(
         &history(
             "0 invoke add 7

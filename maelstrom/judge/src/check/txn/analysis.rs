@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::anomaly::{Anomaly, Class, Order, Shape};
-use super::explain::{DataType, Dependency, Explainer, Finding};
+use super::explain::{DataType, Dependency, Example, Explainer};
 use super::graph::{Dependencies, Graph, Relation};
 use super::model::{self, Boundary, Model};
 use super::order::RealTime;
@@ -22,58 +22,58 @@ const EXPLAINED_MAX: usize = 3;
 /// The maximum number of counterexamples per anomaly that are returned in structured form.
 const CONTRADICTIONS_MAX: usize = 5;
 
-/// The occurrences of one anomaly.
+/// The number of occurrences of one anomaly, with examples.
 #[derive(Clone, Debug, Default)]
-struct Findings {
+struct Occurrences {
     count: usize,
-    examples: Vec<Finding>,
+    examples: Vec<Example>,
 }
 
 /// The anomalies of a history.
 #[derive(Clone, Debug, Default)]
-pub struct Found(BTreeMap<Anomaly, Findings>);
+pub struct Anomalies(BTreeMap<Anomaly, Occurrences>);
 
-impl Found {
-    /// Records an occurrence of an anomaly. `finding` is called only if the example is kept.
-    pub fn add(&mut self, anomaly: Anomaly, finding: impl FnOnce() -> Finding) {
-        let findings = self.0.entry(anomaly).or_default();
-        findings.count += 1;
-        if findings.examples.len() < EXAMPLES_MAX {
-            findings.examples.push(finding());
+impl Anomalies {
+    /// Records an occurrence of an anomaly. `make_example` is called only if the example is kept.
+    pub fn add(&mut self, anomaly: Anomaly, make_example: impl FnOnce() -> Example) {
+        let occurrences = self.0.entry(anomaly).or_default();
+        occurrences.count += 1;
+        if occurrences.examples.len() < EXAMPLES_MAX {
+            occurrences.examples.push(make_example());
         }
     }
 
-    fn disputed(&self) -> BTreeSet<Value> {
+    fn disputed_keys(&self) -> BTreeSet<Value> {
         let examples = self
             .0
             .iter()
-            .filter(|(anomaly, _)| anomaly.disputes_order());
-        let examples = examples.flat_map(|(_, findings)| &findings.examples);
+            .filter(|(anomaly, _)| anomaly.makes_order_uncertain());
+        let examples = examples.flat_map(|(_, occurrences)| &occurrences.examples);
         let keys = examples.filter_map(|example| Some(example.subject.as_ref()?.0.clone()));
         keys.collect()
     }
 }
 
-/// The models that a run was asked to satisfy.
-pub struct Requested {
+/// The consistency models that a history is checked against.
+pub struct RequestedModels {
     forbidden: BTreeSet<Anomaly>,
-    unknown: Option<String>,
+    unknown_name: Option<String>,
 }
 
-impl Requested {
-    /// Looks up models by name. An unknown name makes the verdict unknown.
-    pub fn of(names: &[String]) -> Requested {
+impl RequestedModels {
+    /// Looks up models by name. An unrecognized name makes the verdict unknown.
+    pub fn from_names(names: &[String]) -> RequestedModels {
         let models = names.iter().filter_map(|name| model::named(name));
         let unknown = names.iter().find(|name| model::named(name).is_none());
-        Requested {
+        RequestedModels {
             forbidden: models.flat_map(Model::forbidden).collect(),
-            unknown: unknown.cloned(),
+            unknown_name: unknown.cloned(),
         }
     }
 
     /// Returns a remark if the models forbid nothing, which makes every history valid.
     fn remark(&self) -> Option<String> {
-        let forbids_nothing = self.forbidden.is_empty() && self.unknown.is_none();
+        let forbids_nothing = self.forbidden.is_empty() && self.unknown_name.is_none();
         forbids_nothing.then(|| {
             "the requested consistency models forbid no transactional anomaly, so every history is valid"
                 .to_owned()
@@ -89,9 +89,9 @@ impl Requested {
         self.forbidden.contains(&Anomaly::Cycle(stale))
     }
 
-    /// Returns the strongest order that a forbidden cycle can involve. A stronger order would only
-    /// add irrelevant edges.
-    fn order(&self) -> Order {
+    /// Returns the strongest order (data, process or real-time) that a forbidden cycle can involve.
+    /// Searching with a stronger order would only add irrelevant edges.
+    fn strongest_order(&self) -> Order {
         let order = |anomaly: &Anomaly| match anomaly {
             Anomaly::Cycle(class) => class.order,
             _ => Order::Data,
@@ -104,47 +104,51 @@ impl Requested {
     }
 }
 
-/// Finds cycles among the data dependencies and the process or real-time order that the models
-/// require.
+/// Finds cycles in the dependency graph. The graph includes process or real-time edges if the
+/// models require them.
 pub fn find_cycles<'h>(
     txns: &Transactions<'h>,
     dependencies: &dyn Dependencies<'h>,
-    data: DataType,
-    requested: &Requested,
-    found: &mut Found,
+    data_type: DataType,
+    requested: &RequestedModels,
+    detected: &mut Anomalies,
 ) {
-    let order = match requested.order() {
+    let order = match requested.strongest_order() {
         // Without invocations, the real-time order between processes is unknown.
         Order::Realtime if !txns.have_invocations() => Order::Process,
         order => order,
     };
-    let time = match order {
+    let real_time = match order {
         Order::Realtime => txns.real_time(),
         _ => RealTime::default(),
     };
-    let sessions = match order {
+    let session_predecessors = match order {
         Order::Process => txns.sessions(),
         _ => Vec::new(),
     };
-    let graph = Graph::of(txns.all.len(), |second, add| {
-        dependencies.links_to(second, &mut |link| add(link.first.node(), link.relation));
-        if let Some(Some(first)) = sessions.get(second) {
-            add(*first, Relation::Process);
+    let graph = Graph::build(txns.all.len(), |second, add_edge| {
+        dependencies.links_to(second, &mut |link| {
+            add_edge(link.first.node(), link.relation)
+        });
+        if let Some(Some(first)) = session_predecessors.get(second) {
+            add_edge(*first, Relation::Process);
         }
     });
-    if graph.is_empty() && time.is_empty() {
-        let words = "no transaction depends on another: there is nothing to check".to_owned();
-        found.add(Anomaly::EmptyTransactionGraph, || {
-            Finding::new(true.into(), words, Vec::new())
+    if graph.is_empty() && real_time.is_empty() {
+        let text = "no transaction depends on another: there is nothing to check".to_owned();
+        detected.add(Anomaly::EmptyTransactionGraph, || {
+            Example::new(true.into(), text, Vec::new())
         });
     }
     let explainer = Explainer {
         txns,
         dependencies,
-        data,
+        data_type,
     };
-    for cycle in search::cycles(&graph, &time) {
-        found.add(Anomaly::Cycle(cycle.class), || explainer.cycle(&cycle));
+    for cycle in search::cycles(&graph, &real_time) {
+        detected.add(Anomaly::Cycle(cycle.class), || {
+            explainer.explain_cycle(&cycle)
+        });
     }
 }
 
@@ -152,14 +156,14 @@ pub fn find_cycles<'h>(
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct TxnAnalysis {
-    data: DataType,
+    data_type: DataType,
     failure: Option<CheckerError>,
-    found: Found,
-    /// The anomalies found that count toward the verdict.
+    detected: Anomalies,
+    /// The detected anomalies that affect the verdict.
     reported: BTreeSet<Anomaly>,
     /// The keys whose version order is uncertain, because reads disagree about it or an update was
     /// lost. Cycles that rely on the order of such a key are not independent evidence.
-    disputed: BTreeSet<Value>,
+    disputed_keys: BTreeSet<Value>,
     boundary: Boundary,
     /// The verdict for a history in which no transaction depends on another.
     verdict_if_empty: Verdict,
@@ -168,26 +172,26 @@ pub struct TxnAnalysis {
 
 impl TxnAnalysis {
     pub(super) fn new(
-        data: DataType,
-        requested: &Requested,
-        found: Found,
+        data_type: DataType,
+        requested: &RequestedModels,
+        detected: Anomalies,
         failure: Option<CheckerError>,
     ) -> TxnAnalysis {
-        let all: BTreeSet<Anomaly> = found.0.keys().copied().collect();
+        let all: BTreeSet<Anomaly> = detected.0.keys().copied().collect();
         let is_reported = |anomaly: &Anomaly| {
             requested.forbidden.contains(anomaly) || *anomaly == Anomaly::EmptyTransactionGraph
         };
         let unknown_model = requested
-            .unknown
+            .unknown_name
             .as_ref()
             .map(|name| CheckerError::new(format!("there is no consistency model called {name}")));
         TxnAnalysis {
-            data,
+            data_type,
             failure: unknown_model.or(failure),
             reported: all.iter().copied().filter(is_reported).collect(),
-            disputed: found.disputed(),
+            disputed_keys: detected.disputed_keys(),
             boundary: model::boundary(&all),
-            found,
+            detected,
             verdict_if_empty: Verdict::Unknown,
             remarks: requested.remark().into_iter().collect(),
         }
@@ -200,44 +204,48 @@ impl TxnAnalysis {
     }
 
     /// Makes a history without any dependencies invalid instead of unknown. Maelstrom does this for
-    /// txn-rw-register, where such a history means that the nodes returned nothing useful.
+    /// the `txn-rw-register` workload, where such a history means that the nodes returned nothing
+    /// useful.
     pub fn with_dependencies_demanded(mut self) -> TxnAnalysis {
         self.verdict_if_empty = Verdict::Invalid;
         self
     }
 
-    /// Returns the sorted names of the anomalies that count under the requested models.
+    /// Returns the sorted names of the detected anomalies that affect the verdict under the
+    /// requested models.
     pub fn anomaly_types(&self) -> Vec<&'static str> {
-        names(&self.reported)
+        sorted_names(&self.reported)
     }
 
     /// Returns the number of occurrences of each anomaly found, including anomalies that the
     /// requested models permit.
     pub fn anomalies(&self) -> BTreeMap<&'static str, usize> {
-        let found = self.found.0.iter();
-        found
-            .map(|(anomaly, findings)| (anomaly.name(), findings.count))
+        self.detected
+            .0
+            .iter()
+            .map(|(anomaly, occurrences)| (anomaly.name(), occurrences.count))
             .collect()
     }
 
-    /// Returns the name of each anomaly found, with a text that gives its meaning and all stored
+    /// Returns the name of each anomaly found, with a description that includes all stored
     /// examples.
     pub fn descriptions(&self) -> impl Iterator<Item = (&'static str, String)> {
-        self.found.0.iter().map(|(anomaly, findings)| {
-            let mut text = format!("{}\nfound: {}", anomaly.meaning(), findings.count);
-            for example in &findings.examples {
-                text += &format!("\n\n{}", example.words);
+        self.detected.0.iter().map(|(anomaly, occurrences)| {
+            let mut text = format!("{}\nfound: {}", anomaly.meaning(), occurrences.count);
+            for example in &occurrences.examples {
+                text += &format!("\n\n{}", example.text);
             }
             (anomaly.name(), text)
         })
     }
 
-    /// Returns the dependencies of the cycle that [`findings`](Analysis::findings) shows for an
-    /// anomaly, in cycle order. The result is empty if the anomaly was not found or is not a cycle.
+    /// Returns the edges of an anomaly's example cycle, in order. This is the same cycle that
+    /// [`findings`](Analysis::findings) describes. The result is empty if the anomaly was not found
+    /// or is not a cycle.
     pub fn cycle(&self, anomaly: &str) -> &[Dependency] {
-        let mut found = self.found.0.iter();
-        let found = found.find(|(found, _)| found.name() == anomaly);
-        let example = found.and_then(|(_, findings)| self.smallest(findings));
+        let mut entries = self.detected.0.iter();
+        let entry = entries.find(|(candidate, _)| candidate.name() == anomaly);
+        let example = entry.and_then(|(_, occurrences)| self.smallest_example(occurrences));
         example.map_or(&[], |example| &example.cycle)
     }
 
@@ -245,11 +253,11 @@ impl TxnAnalysis {
     /// key whose version order is disputed.
     pub fn cycles(&self) -> Vec<(&'static str, &[Dependency])> {
         let cycles = self.reported.iter().filter_map(|anomaly| {
-            let examples = self.found.0[anomaly].examples.iter();
-            let certain =
-                examples.filter(|example| !example.cycle.is_empty() && self.is_certain(example));
+            let examples = self.detected.0[anomaly].examples.iter();
+            let undisputed =
+                examples.filter(|example| !example.cycle.is_empty() && self.is_undisputed(example));
             let shortest =
-                certain.min_by_key(|example| (example.cycle.len(), example.words.len()))?;
+                undisputed.min_by_key(|example| (example.cycle.len(), example.text.len()))?;
             Some((anomaly.name(), &*shortest.cycle))
         });
         cycles.collect()
@@ -257,21 +265,21 @@ impl TxnAnalysis {
 
     /// Returns the example with the shortest text, and prefers examples that do not rely on a
     /// disputed order.
-    fn smallest<'f>(&self, findings: &'f Findings) -> Option<&'f Finding> {
-        let examples = findings.examples.iter();
-        examples.min_by_key(|example| (!self.is_certain(example), example.words.len()))
+    fn smallest_example<'f>(&self, occurrences: &'f Occurrences) -> Option<&'f Example> {
+        let examples = occurrences.examples.iter();
+        examples.min_by_key(|example| (!self.is_undisputed(example), example.text.len()))
     }
 
-    fn is_certain(&self, example: &Finding) -> bool {
+    fn is_undisputed(&self, example: &Example) -> bool {
         let mut keys = example.cycle.iter().filter_map(|link| link.key.as_ref());
-        keys.all(|key| !self.disputed.contains(key))
+        keys.all(|key| !self.disputed_keys.contains(key))
     }
 
-    /// Returns the anomalies to explain: all anomalies if the check failed, and otherwise only the
-    /// reported ones.
+    /// Returns the anomalies to explain: all anomalies if the checker itself failed, and otherwise
+    /// only the reported ones.
     fn anomalies_to_explain(&self) -> Vec<Anomaly> {
         let mut anomalies_to_explain: Vec<Anomaly> = match self.failure {
-            Some(_) => self.found.0.keys().copied().collect(),
+            Some(_) => self.detected.0.keys().copied().collect(),
             None => self.reported.iter().copied().collect(),
         };
         // Mention an empty graph only if there is nothing else to explain.
@@ -284,12 +292,13 @@ impl TxnAnalysis {
 
     /// Returns whether every example of an anomaly relies on a disputed order.
     fn is_disputed(&self, anomaly: &Anomaly) -> bool {
-        let mut examples = self.found.0[anomaly].examples.iter();
-        !examples.any(|example| self.is_certain(example))
+        let mut examples = self.detected.0[anomaly].examples.iter();
+        !examples.any(|example| self.is_undisputed(example))
     }
 
-    /// Returns the anomalies that count against the run. There are none if the check failed.
-    fn counted(&self) -> Vec<Anomaly> {
+    /// Returns the anomalies that affect the verdict. The result is empty if the checker itself
+    /// failed.
+    fn conclusive_anomalies(&self) -> Vec<Anomaly> {
         match self.failure {
             Some(_) => Vec::new(),
             None => self.anomalies_to_explain(),
@@ -298,16 +307,16 @@ impl TxnAnalysis {
 
     /// Describes an anomaly using its smallest example.
     fn describe(&self, anomaly: Anomaly) -> check::Finding {
-        let findings = &self.found.0[&anomaly];
-        let smallest = self.smallest(findings);
-        let words = smallest.map_or("", |example| &example.words);
-        let more = match findings.count {
+        let occurrences = &self.detected.0[&anomaly];
+        let smallest_example = self.smallest_example(occurrences);
+        let text = smallest_example.map_or("", |example| &example.text);
+        let more = match occurrences.count {
             1 => String::new(),
             count => format!(" (the smallest of {count})"),
         };
         let (name, meaning) = (anomaly.name(), anomaly.meaning());
-        let text = format!("{name}: {meaning}{more}\n  {}", words.replace('\n', "\n  "));
-        let operations = smallest.map_or(&[][..], |example| &example.operations);
+        let text = format!("{name}: {meaning}{more}\n  {}", text.replace('\n', "\n  "));
+        let operations = smallest_example.map_or(&[][..], |example| &example.operations);
         check::Finding::new(name, text, operations)
     }
 
@@ -317,7 +326,7 @@ impl TxnAnalysis {
     }
 }
 
-fn names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'static str> {
+fn sorted_names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'static str> {
     let mut names: Vec<_> = anomalies
         .into_iter()
         .map(|anomaly| anomaly.name())
@@ -327,8 +336,8 @@ fn names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'static s
 }
 
 impl Analysis for TxnAnalysis {
-    /// Returns `true` if reads agree on an element that was never appended, because Maelstrom's
-    /// search for dirty updates crashes on such an element.
+    /// Returns `true` if the reads of a key are consistent but contain an element that was never
+    /// appended. Maelstrom's search for dirty updates crashes on such an element.
     fn aborts_run(&self) -> bool {
         self.failure.as_ref().is_some_and(|failure| failure.fatal)
     }
@@ -343,8 +352,8 @@ impl Analysis for TxnAnalysis {
     }
 
     fn proves_anomaly(&self) -> bool {
-        let mut counted = self.reported.iter();
-        self.failure.is_none() && counted.any(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph)
+        let mut reported = self.reported.iter();
+        self.failure.is_none() && reported.any(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph)
     }
 
     fn to_edn(&self) -> Value {
@@ -354,7 +363,7 @@ impl Analysis for TxnAnalysis {
         let verdict = ("valid?", self.verdict().to_edn());
         let types = Value::list(self.anomaly_types().into_iter().map(Value::keyword));
         if self.reported.is_empty() {
-            return match self.data {
+            return match self.data_type {
                 DataType::List => Value::map([verdict]),
                 DataType::Register => {
                     Value::map([verdict, ("anomaly-types", types), ("anomalies", Value::Nil)])
@@ -362,7 +371,7 @@ impl Analysis for TxnAnalysis {
             };
         }
         let anomalies = self.reported.iter().map(|anomaly| {
-            let examples = &self.found.0[anomaly].examples;
+            let examples = &self.detected.0[anomaly].examples;
             let edn = match anomaly {
                 Anomaly::EmptyTransactionGraph => true.into(),
                 _ => Value::vector(examples.iter().map(|example| example.edn.clone())),
@@ -382,26 +391,29 @@ impl Analysis for TxnAnalysis {
     }
 
     fn findings(&self) -> Vec<check::Finding> {
-        let counted = self.counted().into_iter();
-        counted.map(|anomaly| self.describe(anomaly)).collect()
+        let conclusive_anomalies = self.conclusive_anomalies().into_iter();
+        conclusive_anomalies
+            .map(|anomaly| self.describe(anomaly))
+            .collect()
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {
-        let found = self.counted().into_iter().flat_map(|anomaly| {
-            let examples = self.found.0[&anomaly].examples.iter();
-            let mut examples: Vec<&Finding> = examples
-                .filter(|example| self.is_certain(example))
+        let contradictions = self.conclusive_anomalies().into_iter().flat_map(|anomaly| {
+            let examples = self.detected.0[&anomaly].examples.iter();
+            let mut examples: Vec<&Example> = examples
+                .filter(|example| self.is_undisputed(example))
                 .collect();
-            examples.sort_by_key(|example| example.words.len());
+            examples.sort_by_key(|example| example.text.len());
             let examples = examples.into_iter().take(CONTRADICTIONS_MAX);
             examples.map(move |example| {
-                let text = example.summary.as_ref().unwrap_or(&example.words);
-                let found = Contradiction::new(anomaly.name(), &**text, &*example.operations);
+                let text = example.summary.as_ref().unwrap_or(&example.text);
+                let contradiction =
+                    Contradiction::new(anomaly.name(), &**text, &*example.operations);
                 let (key, versions) = example.subject.clone().unzip();
-                found.about(anomaly.flaw(), key, versions.unwrap_or_default())
+                contradiction.about(anomaly.flaw(), key, versions.unwrap_or_default())
             })
         });
-        found.collect()
+        contradictions.collect()
     }
 
     fn explanation(&self) -> Option<String> {
@@ -410,13 +422,17 @@ impl Analysis for TxnAnalysis {
         }
         let anomalies_to_explain = self.anomalies_to_explain();
         let failure = self.failure.iter().map(|failure| failure.message.clone());
-        let certain = anomalies_to_explain.partition_point(|anomaly| !self.is_disputed(anomaly));
-        let explained = certain.clamp(1, EXPLAINED_MAX);
-        let examples = anomalies_to_explain.iter().take(explained);
+        let undisputed_count =
+            anomalies_to_explain.partition_point(|anomaly| !self.is_disputed(anomaly));
+        let explained_count = undisputed_count.clamp(1, EXPLAINED_MAX);
+        let examples = anomalies_to_explain.iter().take(explained_count);
         let examples = examples.map(|anomaly| self.describe(*anomaly).text);
         let mut lines: Vec<String> = failure.chain(examples).collect();
-        if let Some(more @ [_, ..]) = anomalies_to_explain.get(explained..) {
-            lines.push(format!("also found: {}", names(more).join(", ")));
+        if let Some(remaining @ [_, ..]) = anomalies_to_explain.get(explained_count..) {
+            lines.push(format!(
+                "also found: {}",
+                sorted_names(remaining).join(", ")
+            ));
         }
         Some(lines.join("\n"))
     }

@@ -17,7 +17,7 @@ pub enum Shape {
     G2,
 }
 
-/// The order that a cycle involves in addition to data dependencies.
+/// The kind of ordering edge that a cycle uses in addition to data dependencies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
     /// No additional order: the cycle consists only of data dependencies.
@@ -33,7 +33,7 @@ pub enum Order {
 pub struct Class {
     /// The arrangement of the cycle's anti-dependencies.
     pub shape: Shape,
-    /// The strongest order that the cycle involves.
+    /// The strongest kind of ordering edge in the cycle.
     pub order: Order,
 }
 
@@ -54,17 +54,17 @@ impl Class {
             })
     }
 
-    /// Returns whether a cycle of this class makes a cycle of `other` redundant, because every
-    /// model that forbids `other` also forbids this class.
+    /// Returns whether every model that forbids `other` also forbids this class. If so, it is
+    /// redundant to report a cycle of `other` in addition to a cycle of this class.
     ///
     /// A `G0` is also a `G1c`. A `G-single` is also a `G-nonadjacent`, which is also a `G2`.
     /// Circular information flow implies nothing about anti-dependencies. A cycle of data
     /// dependencies remains a cycle when process or real-time order is added.
     pub fn implies(self, other: Class) -> bool {
-        let flow = |shape| matches!(shape, Shape::G0 | Shape::G1c);
+        let is_information_flow = |shape| matches!(shape, Shape::G0 | Shape::G1c);
         self.order <= other.order
             && self.shape <= other.shape
-            && flow(self.shape) == flow(other.shape)
+            && is_information_flow(self.shape) == is_information_flow(other.shape)
     }
 }
 
@@ -75,13 +75,13 @@ pub enum Anomaly {
     DuplicateElements,
     /// The version order of a register has a cycle.
     CyclicVersions,
-    /// Two reads of one key returned lists of which neither is a prefix of the other.
+    /// Two reads of one key returned different lists, and neither list is a prefix of the other.
     IncompatibleOrder,
-    /// An aborted read: a transaction read a write of a failed transaction.
+    /// An aborted read: a transaction read a value that a failed transaction wrote.
     G1a,
     /// An intermediate read: a transaction read a value that its writer later overwrote.
     G1b,
-    /// A committed write built on an aborted write.
+    /// A committed write is based on an aborted write.
     DirtyUpdate,
     /// A transaction read a value that it wrote only later.
     FutureRead,
@@ -131,7 +131,7 @@ impl Anomaly {
     }
 
     /// Returns whether the anomaly makes the version order of its key uncertain.
-    pub fn disputes_order(self) -> bool {
+    pub fn makes_order_uncertain(self) -> bool {
         matches!(self.flaw(), Flaw::Disordered | Flaw::Overwritten)
     }
 
@@ -175,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_class_comes_after_all_that_imply_it() {
+    fn classes_are_sorted_by_implication() {
         let all: Vec<Class> = Class::all().collect();
         for (i, earlier) in all.iter().enumerate() {
             assert!(earlier.implies(*earlier));

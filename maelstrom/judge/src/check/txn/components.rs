@@ -7,30 +7,35 @@
 use super::graph::{Graph, Node};
 use super::order::RealTime;
 
-/// Returns the strongly connected components of the graph combined with the real-time order, if
-/// they have more than one transaction. Each component is sorted, and the components are sorted by
-/// their first transaction.
+/// Returns the strongly connected components that have more than one transaction. The edges are
+/// those of `graph` plus the real-time order. Each component is sorted, and the components are
+/// sorted by their first transaction.
 pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
-    let nodes = graph.nodes();
-    // The vertices are the transactions, followed by the moments of `time`.
-    let predecessor = |vertex: usize, link: usize| match vertex.checked_sub(nodes) {
-        Some(moment) => match link {
+    let node_count = graph.node_count();
+    // The vertices are the transactions, followed by the auxiliary nodes of the real-time order
+    // (see `RealTime::moments`).
+    let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
+        Some(moment) => match edge_index {
             0 => Some(time.ended_at(moment)),
             1 if moment > 0 => Some(vertex - 1),
             _ => None,
         },
         None => {
             let links = graph.links_to(vertex);
-            let moment = || time.moment_before(vertex).filter(|_| link == links.len());
-            let first = links.get(link).map(|edge| edge.first());
-            first.or_else(|| Some(nodes + moment()?))
+            let moment = || {
+                time.moment_before(vertex)
+                    .filter(|_| edge_index == links.len())
+            };
+            let source = links.get(edge_index).map(|edge| edge.source());
+            source.or_else(|| Some(node_count + moment()?))
         }
     };
     let mut cyclic_components = Vec::new();
-    each_component(nodes + time.moments(), predecessor, |component| {
+    for_each_component(node_count + time.moments(), predecessor, |component| {
         if component.len() > 1 {
             let transactions = component.iter().copied();
-            let mut members: Vec<Node> = transactions.filter(|&vertex| vertex < nodes).collect();
+            let mut members: Vec<Node> =
+                transactions.filter(|&vertex| vertex < node_count).collect();
             members.sort_unstable();
             cyclic_components.push(members);
         }
@@ -39,45 +44,45 @@ pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     cyclic_components
 }
 
-/// Yields the strongly connected components of a graph in topological order. `before(node, i)`
+/// Yields the strongly connected components of a graph in topological order. `predecessor(node, i)`
 /// returns the source of the node's `i`th incoming edge.
 ///
 /// This is Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972) on the
 /// reversed edges, with an explicit stack instead of recursion.
-fn each_component(
-    nodes: usize,
+fn for_each_component(
+    node_count: usize,
     predecessor: impl Fn(Node, usize) -> Option<Node>,
     mut yield_component: impl FnMut(&[Node]),
 ) {
-    const UNSEEN: u32 = 0;
+    const UNVISITED: u32 = 0;
     const DONE: u32 = u32::MAX;
     // Tarjan's preorder number and lowlink of each node.
-    let mut number = vec![UNSEEN; nodes];
-    let mut lowlink = number.clone();
-    let mut visited = UNSEEN;
-    // `open` holds the nodes whose component is not complete. `path` holds the nodes on the path to
+    let mut preorder = vec![UNVISITED; node_count];
+    let mut lowlink = preorder.clone();
+    let mut visit_count = UNVISITED;
+    // `stack` holds the nodes whose component is not complete. `path` holds the nodes on the path to
     // the current node, each with its next edge to follow.
-    let mut open: Vec<Node> = Vec::new();
+    let mut stack: Vec<Node> = Vec::new();
     let mut path: Vec<(Node, usize)> = Vec::new();
-    for root in 0..nodes {
-        let mut next_node = (number[root] == UNSEEN).then_some(root);
+    for root in 0..node_count {
+        let mut next_node = (preorder[root] == UNVISITED).then_some(root);
         loop {
             if let Some(node) = next_node.take() {
-                visited += 1;
-                (number[node], lowlink[node]) = (visited, visited);
-                open.push(node);
+                visit_count += 1;
+                (preorder[node], lowlink[node]) = (visit_count, visit_count);
+                stack.push(node);
                 path.push((node, 0));
             }
-            let Some((node, link)) = path.last_mut() else {
+            let Some((node, edge_index)) = path.last_mut() else {
                 break;
             };
             let node = *node;
-            if let Some(first) = predecessor(node, *link) {
-                *link += 1;
-                match number[first] {
-                    UNSEEN => next_node = Some(first),
+            if let Some(source) = predecessor(node, *edge_index) {
+                *edge_index += 1;
+                match preorder[source] {
+                    UNVISITED => next_node = Some(source),
                     DONE => {}
-                    number => lowlink[node] = lowlink[node].min(number),
+                    preorder => lowlink[node] = lowlink[node].min(preorder),
                 }
                 continue;
             }
@@ -85,41 +90,49 @@ fn each_component(
             if let Some(&(parent, _)) = path.last() {
                 lowlink[parent] = lowlink[parent].min(lowlink[node]);
             }
-            if lowlink[node] == number[node] {
-                let start = open.iter().rposition(|&other| other == node);
+            if lowlink[node] == preorder[node] {
+                let start = stack.iter().rposition(|&other| other == node);
                 let start = start.expect("the node is open");
-                open[start..].iter().for_each(|&node| number[node] = DONE);
-                yield_component(&open[start..]);
-                open.truncate(start);
+                stack[start..]
+                    .iter()
+                    .for_each(|&node| preorder[node] = DONE);
+                yield_component(&stack[start..]);
+                stack.truncate(start);
             }
         }
     }
 }
 
-/// Strongly connected components.
+/// The strongly connected components of a graph.
 #[derive(Default)]
 pub struct Components {
     /// The component number of each node. Edges never lead to a component with a lower number. If
-    /// the nodes are numbered chronologically, so are the components, as far as the edges allow.
-    pub of: Vec<usize>,
-    /// The nodes of each component, ascending.
+    /// the nodes are numbered chronologically, the components are also in chronological order
+    /// wherever the edges allow it.
+    pub component_of: Vec<usize>,
+    /// The nodes of each component, in ascending order.
     pub members: Vec<Vec<Node>>,
 }
 
 impl Components {
     /// Computes the components of the graph with the given edges.
-    pub fn of(nodes: usize, links: impl Iterator<Item = (Node, Node)>) -> Components {
-        let mut links_to = vec![Vec::new(); nodes];
+    pub fn from_edges(node_count: usize, links: impl Iterator<Item = (Node, Node)>) -> Components {
+        let mut links_to = vec![Vec::new(); node_count];
         links.for_each(|(first, second)| links_to[second].push(first));
         let predecessor = |node: Node, link: usize| links_to[node].get(link).copied();
-        let (mut of, mut members) = (vec![0; nodes], Vec::new());
-        each_component(nodes, predecessor, |component| {
-            component.iter().for_each(|&node| of[node] = members.len());
+        let (mut component_of, mut members) = (vec![0; node_count], Vec::new());
+        for_each_component(node_count, predecessor, |component| {
+            component
+                .iter()
+                .for_each(|&node| component_of[node] = members.len());
             let mut component = component.to_vec();
             component.sort_unstable();
             members.push(component);
         });
-        Components { of, members }
+        Components {
+            component_of,
+            members,
+        }
     }
 }
 
@@ -131,43 +144,53 @@ mod tests {
     use crate::check::txn::graph::Relation;
 
     #[test]
-    fn cycle_of_a_hundred_thousand_does_not_overflow_the_stack() {
+    fn long_cycle_does_not_overflow_the_stack() {
         let n = 100_000;
-        let components = Components::of(n, (0..n).map(|i| (i, (i + 1) % n)));
+        let components = Components::from_edges(n, (0..n).map(|i| (i, (i + 1) % n)));
         assert_eq!(components.members, [Vec::from_iter(0..n)]);
     }
 
     #[test]
-    fn nodes_are_in_one_component_if_each_reaches_the_other() {
+    fn components_match_mutual_reachability() {
         let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
         for _ in 0..1_000 {
-            let nodes = rng.random_range(1..9);
-            let mut link = || (rng.random_range(0..nodes), rng.random_range(0..nodes));
-            let links: Vec<(Node, Node)> = (0..2 * nodes).map(|_| link()).collect();
-            let mut reaches = vec![vec![false; nodes]; nodes];
-            (0..nodes).for_each(|node| reaches[node][node] = true);
-            for _ in 0..nodes {
+            let node_count = rng.random_range(1..9);
+            let mut link = || {
+                (
+                    rng.random_range(0..node_count),
+                    rng.random_range(0..node_count),
+                )
+            };
+            let links: Vec<(Node, Node)> = (0..2 * node_count).map(|_| link()).collect();
+            let mut reaches = vec![vec![false; node_count]; node_count];
+            (0..node_count).for_each(|node| reaches[node][node] = true);
+            for _ in 0..node_count {
                 for &(first, second) in &links {
-                    (0..nodes).for_each(|node| reaches[node][second] |= reaches[node][first]);
+                    (0..node_count).for_each(|node| reaches[node][second] |= reaches[node][first]);
                 }
             }
-            let components = Components::of(nodes, links.iter().copied());
-            for (a, b) in (0..nodes).flat_map(|a| (0..nodes).map(move |b| (a, b))) {
-                let together = components.of[a] == components.of[b];
-                assert_eq!(together, reaches[a][b] && reaches[b][a]);
-                assert!(!reaches[a][b] || components.of[a] <= components.of[b]);
+            let components = Components::from_edges(node_count, links.iter().copied());
+            for (a, b) in (0..node_count).flat_map(|a| (0..node_count).map(move |b| (a, b))) {
+                let same_component = components.component_of[a] == components.component_of[b];
+                assert_eq!(same_component, reaches[a][b] && reaches[b][a]);
+                assert!(!reaches[a][b] || components.component_of[a] <= components.component_of[b]);
             }
         }
     }
 
     #[test]
-    fn components_with_real_time_match_explicit_real_time_links() {
+    fn implicit_real_time_links_match_explicit_links() {
         let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(2);
         for _ in 0..1_000 {
-            let nodes = rng.random_range(1..9);
-            let mut link = || (rng.random_range(0..nodes), rng.random_range(0..nodes));
-            let links: Vec<(Node, Node)> = (0..nodes).map(|_| link()).collect();
-            let spans: Vec<(usize, Option<usize>)> = (0..nodes)
+            let node_count = rng.random_range(1..9);
+            let mut link = || {
+                (
+                    rng.random_range(0..node_count),
+                    rng.random_range(0..node_count),
+                )
+            };
+            let links: Vec<(Node, Node)> = (0..node_count).map(|_| link()).collect();
+            let spans: Vec<(usize, Option<usize>)> = (0..node_count)
                 .map(|node| {
                     (
                         rng.random_range(0..=node),
@@ -175,14 +198,17 @@ mod tests {
                     )
                 })
                 .collect();
-            let pairs = (0..nodes).flat_map(|a| (0..nodes).map(move |b| (a, b)));
-            let in_time = pairs.filter(|&(a, b)| spans[a].1.is_some_and(|end| end < spans[b].0));
-            let mut expected = Components::of(nodes, links.iter().copied().chain(in_time)).members;
+            let pairs = (0..node_count).flat_map(|a| (0..node_count).map(move |b| (a, b)));
+            let real_time_links =
+                pairs.filter(|&(a, b)| spans[a].1.is_some_and(|end| end < spans[b].0));
+            let mut expected =
+                Components::from_edges(node_count, links.iter().copied().chain(real_time_links))
+                    .members;
             expected.retain(|members| members.len() > 1);
             expected.sort_unstable();
-            let graph = Graph::of(nodes, |node, add| {
+            let graph = Graph::build(node_count, |node, add_edge| {
                 let links = links.iter().filter(|link| link.1 == node);
-                links.for_each(|link| add(link.0, Relation::Wr));
+                links.for_each(|link| add_edge(link.0, Relation::Wr));
             });
             let time = RealTime::new(spans.iter().copied());
             assert_eq!(cyclic_components(&graph, &time), expected);

@@ -31,11 +31,11 @@ impl DataType {
 
 /// One example of an anomaly.
 #[derive(Clone, Debug)]
-pub struct Finding {
+pub struct Example {
     /// The example as it appears in the results.
     pub edn: Value,
     /// The example as text. It may have several lines, and has no trailing newline.
-    pub words: String,
+    pub text: String,
     /// A one-sentence summary, if there is one.
     pub summary: Option<String>,
     /// The indices of the operations that prove the anomaly.
@@ -46,12 +46,12 @@ pub struct Finding {
     pub cycle: Vec<Dependency>,
 }
 
-impl Finding {
+impl Example {
     /// Creates an example that is not a cycle.
-    pub fn new(edn: Value, words: String, operations: Vec<usize>) -> Finding {
-        Finding {
+    pub fn new(edn: Value, text: String, operations: Vec<usize>) -> Example {
+        Example {
             edn,
-            words,
+            text,
             summary: None,
             operations,
             subject: None,
@@ -61,15 +61,15 @@ impl Finding {
 
     /// Creates an example of an anomalous read. `value` is the formatted result of the read, and
     /// `contradicted_fact` describes the fact that the read contradicts.
-    pub fn of_read(
+    pub fn for_read(
         txns: &Transactions<'_>,
         txn: &Transaction<'_>,
         (read, value): (&Mop<'_>, String),
         extra_fields: Vec<(&str, Value)>,
         contradicted_fact: std::fmt::Arguments<'_>,
-    ) -> Finding {
+    ) -> Example {
         let (operation, key) = (txn.operation, txns.keys[read.key as usize]);
-        let words = format!(
+        let text = format!(
             "operation {} did {}\nit read key {key} as {value}, but {contradicted_fact}",
             operation.index,
             in_words(&operation.value),
@@ -78,25 +78,25 @@ impl Finding {
             "a transaction read {value} from key {}, but {contradicted_fact}",
             key.words()
         );
-        let mop = Value::vector([Value::keyword("r"), key.clone(), read.value.clone()]);
-        let entries = [("op", operation.to_edn()), ("mop", mop)];
+        let micro_op = Value::vector([Value::keyword("r"), key.clone(), read.value.clone()]);
+        let entries = [("op", operation.to_edn()), ("mop", micro_op)];
         let edn = Value::map(entries.into_iter().chain(extra_fields));
-        Finding {
+        Example {
             summary: Some(summary),
-            ..Finding::new(edn, words, vec![operation.index])
+            ..Example::new(edn, text, vec![operation.index])
         }
     }
 
     /// Sets the affected key and versions.
-    pub fn about(self, key: &Value, versions: Vec<Value>) -> Finding {
-        Finding {
+    pub fn with_subject(self, key: &Value, versions: Vec<Value>) -> Example {
+        Example {
             subject: Some((key.clone(), versions)),
             ..self
         }
     }
 
     /// Adds an operation to the proof, such as the writer of the value that was read.
-    pub fn also_proven_by(mut self, operation: usize) -> Finding {
+    pub fn with_evidence(mut self, operation: usize) -> Example {
         self.operations.insert(0, operation);
         self
     }
@@ -106,8 +106,8 @@ impl Finding {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Dependency {
-    /// The history index of the first transaction's completion, or of its invocation if it never
-    /// completed.
+    /// The history index of the first transaction's completion, or of its invocation if the
+    /// transaction never completed.
     pub first: usize,
     /// The history index of the second transaction, which depends on the first.
     pub second: usize,
@@ -118,12 +118,13 @@ pub struct Dependency {
     /// The version that the first transaction wrote or read. It is `None` for the initial version,
     /// and for process and real-time order.
     pub version: Option<Value>,
-    /// The version that the second transaction wrote; `None` if it only read.
+    /// The version that the second transaction wrote, or `None` if it only read the key.
     pub next: Option<Value>,
     /// The positions of the relevant micro-operations in the first and second transaction, or
     /// `None` for process and real-time order.
     pub steps: Option<(usize, usize)>,
-    /// The reason as text, in which the transactions of the cycle are called `T1`, `T2` and so on.
+    /// A human-readable reason for the dependency. It refers to the transactions of the cycle as
+    /// `T1`, `T2` and so on.
     pub reason: String,
 }
 
@@ -134,25 +135,25 @@ pub struct Explainer<'a, 'h> {
     /// The source of the data dependencies.
     pub dependencies: &'a dyn Dependencies<'h>,
     /// The type of the objects that the transactions read and write.
-    pub data: DataType,
+    pub data_type: DataType,
 }
 
 impl<'h> Explainer<'_, 'h> {
     /// Describes a cycle with the reason for each of its edges.
-    pub fn cycle(&self, cycle: &Cycle) -> Finding {
+    pub fn explain_cycle(&self, cycle: &Cycle) -> Example {
         let operations = cycle.nodes.iter();
         let operations = operations.map(|&node| self.txns.all[node].operation);
-        let named = (1..).zip(operations.clone()).map(|(name, operation)| {
+        let txn_lines = (1..).zip(operations.clone()).map(|(name, operation)| {
             let (process, index) = (operation.process, operation.index);
-            let mops = in_words(&operation.value);
-            format!("T{name}: {mops} (operation {index}, process {process})")
+            let micro_ops = in_words(&operation.value);
+            format!("T{name}: {micro_ops} (operation {index}, process {process})")
         });
-        let mut lines: Vec<String> = named.collect();
+        let mut lines: Vec<String> = txn_lines.collect();
         let length = cycle.nodes.len();
         let (mut dependencies, mut steps) = (Vec::new(), Vec::new());
         for first in 0..length {
             let second = (first + 1) % length;
-            let (dependency, step) = self.dependency(cycle, first, second);
+            let (dependency, step) = self.explain_edge(cycle, first, second);
             let order = format!("T{} < T{} because", first + 1, second + 1);
             let reason = &dependency.reason;
             lines.push(match second {
@@ -162,8 +163,11 @@ impl<'h> Explainer<'_, 'h> {
             dependencies.push(dependency);
             steps.push(step);
         }
-        let closing = operations.clone().take(1);
-        let cycle_edn = operations.clone().chain(closing).map(Operation::to_edn);
+        let first_operation = operations.clone().take(1);
+        let cycle_edn = operations
+            .clone()
+            .chain(first_operation)
+            .map(Operation::to_edn);
         let name = Anomaly::Cycle(cycle.class).name();
         let edn = Value::map([
             ("cycle", Value::vector(cycle_edn)),
@@ -171,22 +175,22 @@ impl<'h> Explainer<'_, 'h> {
             ("type", Value::keyword(name)),
         ]);
         let operations = operations.map(|op| op.index).collect();
-        Finding {
+        Example {
             cycle: dependencies,
-            ..Finding::new(edn, lines.join("\n"), operations)
+            ..Example::new(edn, lines.join("\n"), operations)
         }
     }
 
     /// Returns the dependency between two adjacent transactions of a cycle, both as a struct and as
     /// EDN.
-    fn dependency(&self, cycle: &Cycle, first: usize, second: usize) -> (Dependency, Value) {
+    fn explain_edge(&self, cycle: &Cycle, first: usize, second: usize) -> (Dependency, Value) {
         let relation = cycle.relations[first];
-        let [a, b] = [first, second].map(|place| format!("T{}", place + 1));
-        let [first, second] = [first, second].map(|place| cycle.nodes[place]);
-        let [before, after] = [first, second].map(|node| &self.txns.all[node]);
+        let [a, b] = [first, second].map(|position| format!("T{}", position + 1));
+        let [first, second] = [first, second].map(|position| cycle.nodes[position]);
+        let [first_txn, second_txn] = [first, second].map(|node| &self.txns.all[node]);
         let mut dependency = Dependency {
-            first: before.operation.index,
-            second: after.operation.index,
+            first: first_txn.operation.index,
+            second: second_txn.operation.index,
             relation: relation.name(),
             key: None,
             version: None,
@@ -197,32 +201,32 @@ impl<'h> Explainer<'_, 'h> {
         let mut step = vec![("type", Value::keyword(relation.name()))];
         match relation {
             Relation::Process => {
-                let process = after.operation.process;
+                let process = second_txn.operation.process;
                 dependency.reason = format!("process {process} did {a} before {b}");
                 step.push(("process", process.to_edn()));
             }
             Relation::Realtime => {
-                let (end, begin) = (before.operation, after.beginning());
-                dependency.reason = match distinct_seconds(end.time, begin.time) {
-                    Some([end, begin]) => {
-                        format!("{a} had ended at {end} s, before {b} began at {begin} s")
+                let (end, start) = (first_txn.operation, second_txn.beginning());
+                dependency.reason = match format_distinct_times(end.time, start.time) {
+                    Some([end, start]) => {
+                        format!("{a} had ended at {end} s, before {b} began at {start} s")
                     }
                     None => format!("{a} had ended before {b} began"),
                 };
-                step.extend([("a'", end.to_edn()), ("b", begin.to_edn())]);
+                step.extend([("a'", end.to_edn()), ("b", start.to_edn())]);
             }
             Relation::Ww | Relation::Wr | Relation::Rw => {
-                let link = self.link(first, second, relation);
+                let link = self.find_link(first, second, relation);
                 let key = self.txns.keys[link.key as usize];
                 let version = link.version.cloned();
-                dependency.reason = self.reason(&a, &b, &link);
+                dependency.reason = self.format_reason(&a, &b, &link);
                 dependency.key = Some(key.clone());
                 dependency.version = version.clone().filter(|version| !version.is_nil());
                 dependency.next = link.next.cloned();
                 dependency.steps = Some((link.first.step(), link.second.step()));
                 step.extend([
                     ("key", key.clone()),
-                    ("value", version.unwrap_or(self.data.initial_version())),
+                    ("value", version.unwrap_or(self.data_type.initial_version())),
                     ("a-mop-index", link.first.step().into()),
                     ("b-mop-index", link.second.step().into()),
                 ]);
@@ -233,21 +237,21 @@ impl<'h> Explainer<'_, 'h> {
     }
 
     /// Returns the link between two transactions, with its evidence.
-    fn link(&self, first: Node, second: Node, relation: Relation) -> Link<'h> {
-        let mut found = None;
+    fn find_link(&self, first: Node, second: Node, relation: Relation) -> Link<'h> {
+        let mut matching_link = None;
         self.dependencies.links_to(second, &mut |link| {
             if link.first.node() == first && link.relation == relation {
-                found.get_or_insert(link);
+                matching_link.get_or_insert(link);
             }
         });
-        found.expect("every link of the graph has evidence")
+        matching_link.expect("every link of the graph has evidence")
     }
 
-    fn reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
+    fn format_reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
         let key = self.txns.keys[link.key as usize];
         // `next` is missing only for read dependencies, whose reasons do not use it.
-        let [version, next] = [link.version, link.next].map(|it| it.unwrap_or(&Value::Nil));
-        match (self.data, link.relation) {
+        let [version, next] = [link.version, link.next].map(|value| value.unwrap_or(&Value::Nil));
+        match (self.data_type, link.relation) {
             (DataType::List, Relation::Ww) => {
                 format!("{a} appended {version} to key {key}, and {b} appended {next} after it")
             }
@@ -280,7 +284,7 @@ impl<'h> Explainer<'_, 'h> {
 
 /// Formats two times in seconds, with enough decimals to distinguish them. Returns `None` unless
 /// the first time is earlier.
-fn distinct_seconds(first: Duration, second: Duration) -> Option<[String; 2]> {
+fn format_distinct_times(first: Duration, second: Duration) -> Option<[String; 2]> {
     [3, 6, 9]
         .into_iter()
         .map(|decimals| [first, second].map(|time| format!("{:.decimals$}", time.as_secs_f64())))

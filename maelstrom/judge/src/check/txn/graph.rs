@@ -1,14 +1,15 @@
-//! The dependency graph: which transaction must come before which, and why.
+//! The dependency graph. Its nodes are transactions, and each edge (a *link*) means that one
+//! transaction must precede another.
 //!
-//! Inferring dependencies is separate from searching them. The analyses of the data [yield
+//! Inferring dependencies is separate from searching them. The list and register checkers [yield
 //! links](Dependencies), each with its evidence. The [`Graph`] stores only the relation of each
 //! link, because the search needs nothing else. The evidence is recomputed for the few links of a
 //! reported cycle, so every reported link has a reason. The [real-time order](super::order) is not
 //! stored in the graph, because it would need too many links.
 //!
-//! Two transactions are often related in several ways. For example, the second may overwrite what
-//! the first read, and also begin after the first ended. Each relation can close different cycles,
-//! so the graph keeps all of them.
+//! Two transactions are often related in several ways. For example, the second may overwrite a
+//! value that the first one read, and also begin after the first one ended. Each relation can be
+//! part of different cycles, so the graph keeps all of them.
 
 use super::transaction::Key;
 use crate::edn::Value;
@@ -69,26 +70,26 @@ impl Relations {
     }
 
     /// Returns whether the set contains `relation`.
-    pub fn contain(self, relation: Relation) -> bool {
+    pub fn contains(self, relation: Relation) -> bool {
         self.0 & (1 << relation as u8) != 0
     }
 
     /// Returns the union of the two sets.
-    pub fn and(self, others: Relations) -> Relations {
-        Relations(self.0 | others.0)
+    pub fn union(self, other: Relations) -> Relations {
+        Relations(self.0 | other.0)
     }
 
     /// Returns whether the two sets intersect.
-    pub fn intersect(self, others: Relations) -> bool {
-        self.0 & others.0 != 0
+    pub fn intersects(self, other: Relations) -> bool {
+        self.0 & other.0 != 0
     }
 
     /// Returns the relations that are in both sets, in the declaration order of [`Relation`].
-    pub fn common(self, others: Relations) -> impl Iterator<Item = Relation> {
-        let both = Relations(self.0 & others.0);
+    pub fn intersection(self, other: Relations) -> impl Iterator<Item = Relation> {
+        let both = Relations(self.0 & other.0);
         Relation::ALL
             .into_iter()
-            .filter(move |relation| both.contain(*relation))
+            .filter(move |relation| both.contains(*relation))
     }
 }
 
@@ -133,7 +134,7 @@ pub struct Link<'h> {
     pub key: Key,
     /// The version that the first transaction wrote or read, or `None` for the initial version.
     pub version: Option<&'h Value>,
-    /// The next version, which the second transaction wrote. It is `None` for `wr`.
+    /// The next version, which the second transaction wrote, or `None` for a read dependency.
     pub next: Option<&'h Value>,
 }
 
@@ -153,8 +154,8 @@ pub struct Edge(u32);
 impl Edge {
     const RELATION_BITS: u32 = Relation::ALL.len() as u32;
 
-    /// Returns the transaction that comes first.
-    pub fn first(self) -> Node {
+    /// Returns the source of the link: the transaction that must come first.
+    pub fn source(self) -> Node {
         (self.0 >> Self::RELATION_BITS) as Node
     }
 
@@ -174,18 +175,18 @@ pub struct Graph {
 }
 
 impl Graph {
-    /// Builds the graph of `nodes` transactions. `links_to` yields the source and relation of each
-    /// incoming link of a transaction.
-    pub fn of(
-        nodes: usize,
+    /// Builds a graph of `node_count` transactions. `links_to` yields the source and relation of
+    /// each incoming link of a transaction.
+    pub fn build(
+        node_count: usize,
         mut links_to: impl FnMut(Node, &mut dyn FnMut(Node, Relation)),
     ) -> Graph {
         assert!(
-            nodes < 1 << (u32::BITS - Edge::RELATION_BITS),
+            node_count < 1 << (u32::BITS - Edge::RELATION_BITS),
             "a history has fewer than 2^27 transactions"
         );
-        let (mut starts, mut links) = (Vec::with_capacity(nodes + 1), Vec::new());
-        for second in 0..nodes {
+        let (mut starts, mut links) = (Vec::with_capacity(node_count + 1), Vec::new());
+        for second in 0..node_count {
             starts.push(links.len() as u32);
             links_to(second, &mut |first, relation| {
                 if first != second {
@@ -199,7 +200,7 @@ impl Graph {
     }
 
     /// Returns the number of nodes.
-    pub fn nodes(&self) -> usize {
+    pub fn node_count(&self) -> usize {
         self.starts.len() - 1
     }
 

@@ -9,41 +9,48 @@ mod reads;
 mod tests;
 mod versions;
 
-use super::analysis::{Found, Requested, TxnAnalysis, find_cycles};
+use super::analysis::{Anomalies, RequestedModels, TxnAnalysis, find_cycles};
 use super::explain::DataType;
 use super::graph::{Access, Dependencies, Link, Node, Relation};
 use super::lost_update;
 use super::transaction::Transactions;
 use crate::check::CheckerError;
 use crate::history::History;
-use versions::{Versions, list};
+use versions::{Versions, as_list};
 
-/// Checks the `txn` operations of a history against consistency models, named as for Maelstrom's
-/// `--consistency-models`.
+/// Checks the `txn` operations of a history against consistency models. The model names are the
+/// same as for Maelstrom's `--consistency-models` option.
 ///
-/// The verdict is unknown if a model is unknown, a read returns something other than a list, the
-/// transactions share no key, an element was appended twice to one list, or reads agree on an
-/// element that was never appended.
+/// The verdict is unknown if a model name is not recognized, if a read returns something other than
+/// a list, if the transactions share no key, or if an element was appended twice to one list. It is
+/// also unknown if the reads of a key are consistent but contain an element that was never
+/// appended.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
-    let requested = Requested::of(models);
-    let mut found = Found::default();
+    let requested = RequestedModels::from_names(models);
+    let mut anomalies = Anomalies::default();
     let parsed =
-        Transactions::parse(history, "append").and_then(|txns| Ok((Versions::of(&txns)?, txns)));
+        Transactions::parse(history, "append").and_then(|txns| Ok((Versions::infer(&txns)?, txns)));
     let failure = match parsed {
         Ok((versions, txns)) => {
-            reads::find(&txns, &versions, &mut found);
-            lost_update::find(&txns, &mut found);
+            reads::find(&txns, &versions, &mut anomalies);
+            lost_update::find(&txns, &mut anomalies);
             let lists = Lists {
                 txns: &txns,
                 versions: &versions,
             };
-            find_cycles(&txns, &lists, DataType::List, &requested, &mut found);
-            let unexplained = versions.unexplained(&txns).map(CheckerError::fatal);
-            unexplained.or_else(|| versions.ambiguous(&txns).map(CheckerError::new))
+            find_cycles(&txns, &lists, DataType::List, &requested, &mut anomalies);
+            let phantom_error = versions
+                .describe_phantom_element(&txns)
+                .map(CheckerError::fatal);
+            phantom_error.or_else(|| {
+                versions
+                    .describe_duplicate_append(&txns)
+                    .map(CheckerError::new)
+            })
         }
         Err(error) => Some(CheckerError::new(error)),
     };
-    TxnAnalysis::new(DataType::List, &requested, found, failure)
+    TxnAnalysis::new(DataType::List, &requested, anomalies, failure)
 }
 
 /// Infers dependencies from lists.
@@ -65,13 +72,13 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         if txn.is_failed() {
             return;
         }
-        // An append depends on the previous append, and on every read that returned the list as it
-        // was just before this append.
+        // An append depends on the previous append, and on every read that returned the version
+        // just before this append.
         for (step, append) in txn.writes() {
             let (second, key) = (Access::new(node, step), self.versions.key(append.key));
             let length = self.versions.length(second);
             let length = length.expect("every append has a position");
-            let mut link = |relation, first| {
+            let mut add_link = |relation, first| {
                 yield_link(Link {
                     relation,
                     first,
@@ -82,15 +89,15 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
                 });
             };
             if let Some(writer) = self.unless_failed(key.last_writer(length)) {
-                link(Relation::Ww, writer);
+                add_link(Relation::Ww, writer);
             }
             key.readers_at(length)
-                .for_each(|reader| link(Relation::Rw, reader));
+                .for_each(|reader| add_link(Relation::Rw, reader));
         }
         // A read depends on the append of its last element.
         for (step, read) in txn.reads().filter(|_| txn.is_ok()) {
             let second = Access::new(node, step);
-            if let Some(last) = list(read.value).and_then(<[_]>::last)
+            if let Some(last) = as_list(read.value).and_then(<[_]>::last)
                 && let writer = self.versions.writer_of_last(second, read.key, last)
                 && let Some(first) = self.unless_failed(writer)
             {

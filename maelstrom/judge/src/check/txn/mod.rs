@@ -4,21 +4,22 @@
 //! transactions read and write imply dependencies between them, and if those dependencies form a
 //! cycle, no serial order exists. The class of the cycle determines which isolation levels it
 //! violates. The method is from Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from
-//! Experimental Observations" (VLDB 2020), and the classes are from Adya, "Weak Consistency"
+//! Experimental Observations" (VLDB 2020), and the cycle classes are from Adya, "Weak Consistency"
 //! (1999).
 //!
 //! - [`list_append`] and [`rw_register`] infer the version order, find the non-cycle anomalies, and
-//!   yield the dependencies that `graph` collects.
-//! - `order` provides the real-time order, for the models that require it.
-//! - `components` finds the strongly connected components, and `search` finds the cycles of each
-//!   class in them.
-//! - `explain` gives the reason for each link of a cycle.
-//! - `model` defines what each consistency model forbids, and `analysis` derives the verdict.
+//!   yield the dependencies. Module `graph` stores them.
+//! - Module `order` provides the real-time order, for the models that require it.
+//! - Module `components` finds the strongly connected components, and module `search` finds the
+//!   cycles of each class in them.
+//! - Module `explain` gives the reason for each edge of a cycle.
+//! - Module `model` defines the anomalies that each consistency model forbids, and module
+//!   `analysis` derives the verdict.
 //!
 //! Verdicts, anomalies and models match Maelstrom, which uses Elle. However, Elle limits its cycle
-//! search to one second per component, and explains each link by a single relation even if several
-//! apply. This search is complete and considers all relations. It may therefore report a more
-//! severe class, and it names the class where Elle reports only that a cycle exists.
+//! search to one second per component, and explains each edge by a single relation even if several
+//! apply. The search here is complete and considers all relations, so it may report a more severe
+//! class. It also classifies every cycle, whereas Elle sometimes reports only that a cycle exists.
 
 mod analysis;
 pub(crate) mod anomaly;

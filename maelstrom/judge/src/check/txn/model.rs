@@ -1,5 +1,5 @@
-//! The consistency models, with the anomalies that each forbids and the weaker models that it
-//! implies.
+//! The table of consistency models. Each row lists a model's forbidden anomalies and the weaker
+//! models that it implies.
 //!
 //! A model forbids the anomalies in its own table row, plus everything that its weaker models
 //! forbid. One table therefore determines both whether an anomaly matters to the requested models,
@@ -20,8 +20,9 @@ pub struct Model {
     pub name: &'static str,
     /// Alternative names.
     aliases: &'static [&'static str],
-    /// The next weaker models. A history that violates one of them also violates this model.
-    contains: &'static [&'static str],
+    /// The weaker models that this model directly implies. A history that violates one of them also
+    /// violates this model.
+    implies: &'static [&'static str],
     /// The anomalies that this model forbids in addition to those of the weaker models.
     forbids: &'static [Anomaly],
 }
@@ -29,13 +30,13 @@ pub struct Model {
 const fn model(
     name: &'static str,
     aliases: &'static [&'static str],
-    contains: &'static [&'static str],
+    implies: &'static [&'static str],
     forbids: &'static [Anomaly],
 ) -> Model {
     Model {
         name,
         aliases,
-        contains,
+        implies,
         forbids,
     }
 }
@@ -44,9 +45,9 @@ const fn cycle(shape: Shape, order: Order) -> Anomaly {
     Cycle(Class { shape, order })
 }
 
-/// Every model, weakest first. The models at the end are recognized but forbid nothing here. They
-/// concern single operations, or orders that cannot be inferred from the dependencies between
-/// transactions.
+/// Every model, weakest first. The models at the end are recognized, but this checker does not
+/// enforce them. They apply to single operations, or rely on orders that cannot be inferred from
+/// the dependencies between transactions.
 #[rustfmt::skip]
 static MODELS: &[Model] = &[
     model("read-uncommitted", &["PL-1"], &[],
@@ -133,12 +134,12 @@ pub fn named(name: &str) -> Option<&'static Model> {
 }
 
 impl Model {
-    /// Returns this model and every weaker model that it contains.
-    fn closure(&'static self) -> Vec<&'static Model> {
+    /// Returns this model and every weaker model that it implies, directly or transitively.
+    fn implied_models(&'static self) -> Vec<&'static Model> {
         let mut all = vec![self];
         let mut next = 0;
         while let Some(model) = all.get(next) {
-            for name in model.contains {
+            for name in model.implies {
                 let weaker = named(name).expect("the table names only its own models");
                 if !all.iter().any(|known| known.name == weaker.name) {
                     all.push(weaker);
@@ -151,7 +152,7 @@ impl Model {
 
     /// Returns all anomalies that this model forbids.
     pub fn forbidden(&'static self) -> BTreeSet<Anomaly> {
-        self.closure()
+        self.implied_models()
             .iter()
             .flat_map(|model| model.forbids)
             .copied()
@@ -164,17 +165,20 @@ impl Model {
 pub struct Boundary {
     /// The weakest violated models.
     pub not: BTreeSet<&'static str>,
-    /// The models that are violated because they contain a violated model.
+    /// The stronger models, which are violated because they imply a violated model.
     pub also_not: BTreeSet<&'static str>,
 }
 
 /// Returns the models that the given anomalies rule out.
-pub fn boundary(found: &BTreeSet<Anomaly>) -> Boundary {
-    let violated = |model: &'static Model| !model.forbidden().is_disjoint(found);
+pub fn boundary(anomalies: &BTreeSet<Anomaly>) -> Boundary {
+    let is_violated = |model: &'static Model| !model.forbidden().is_disjoint(anomalies);
     let mut boundary = Boundary::default();
-    for model in MODELS.iter().filter(|model| violated(model)) {
-        // The first element of the closure is the model itself.
-        if model.closure()[1..].iter().any(|weaker| violated(weaker)) {
+    for model in MODELS.iter().filter(|model| is_violated(model)) {
+        // Skip the first element, which is the model itself.
+        if model.implied_models()[1..]
+            .iter()
+            .any(|weaker| is_violated(weaker))
+        {
             boundary.also_not.insert(model.name);
         } else {
             boundary.not.insert(model.name);
@@ -187,16 +191,16 @@ pub fn boundary(found: &BTreeSet<Anomaly>) -> Boundary {
 mod tests {
     use super::*;
 
-    fn not(found: &[Anomaly]) -> Vec<&'static str> {
-        let found = found.iter().copied().collect();
-        boundary(&found).not.into_iter().collect()
+    fn weakest_violated(anomalies: &[Anomaly]) -> Vec<&'static str> {
+        let anomalies = anomalies.iter().copied().collect();
+        boundary(&anomalies).not.into_iter().collect()
     }
 
     #[test]
-    fn every_name_in_the_table_is_known_and_unique() {
+    fn model_names_are_unique_and_resolvable() {
         let mut names = BTreeSet::new();
         for model in MODELS {
-            assert!(!model.closure().is_empty());
+            assert!(!model.implied_models().is_empty());
             for name in [model.name].iter().chain(model.aliases) {
                 assert!(names.insert(*name), "{name} twice");
             }
@@ -205,28 +209,34 @@ mod tests {
     }
 
     #[test]
-    fn the_weakest_violated_models_are_named() {
-        assert_eq!(not(&[]), [""; 0]);
-        assert_eq!(not(&[cycle(G0, Data), Internal]), ["read-uncommitted"]);
-        assert_eq!(not(&[G1a]), ["read-committed"]);
+    fn boundary_lists_weakest_violated_models() {
+        assert_eq!(weakest_violated(&[]), [""; 0]);
         assert_eq!(
-            not(&[cycle(GSingle, Data)]),
+            weakest_violated(&[cycle(G0, Data), Internal]),
+            ["read-uncommitted"]
+        );
+        assert_eq!(weakest_violated(&[G1a]), ["read-committed"]);
+        assert_eq!(
+            weakest_violated(&[cycle(GSingle, Data)]),
             ["consistent-view", "repeatable-read"]
         );
         assert_eq!(
-            not(&[LostUpdate, Internal]),
+            weakest_violated(&[LostUpdate, Internal]),
             ["cursor-stability", "read-atomic"]
         );
         assert_eq!(
-            not(&[cycle(GNonadjacent, Data)]),
+            weakest_violated(&[cycle(GNonadjacent, Data)]),
             ["repeatable-read", "snapshot-isolation"]
         );
-        assert_eq!(not(&[cycle(G2, Data)]), ["repeatable-read"]);
+        assert_eq!(weakest_violated(&[cycle(G2, Data)]), ["repeatable-read"]);
         assert_eq!(
-            not(&[cycle(GSingle, Realtime)]),
+            weakest_violated(&[cycle(GSingle, Realtime)]),
             ["strong-snapshot-isolation"]
         );
-        assert_eq!(not(&[cycle(G2, Realtime)]), ["strong-serializable"]);
-        assert_eq!(not(&[EmptyTransactionGraph]), [""; 0]);
+        assert_eq!(
+            weakest_violated(&[cycle(G2, Realtime)]),
+            ["strong-serializable"]
+        );
+        assert_eq!(weakest_violated(&[EmptyTransactionGraph]), [""; 0]);
     }
 }

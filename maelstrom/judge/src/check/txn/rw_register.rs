@@ -1,9 +1,9 @@
 //! Checks transactions that read registers and write unique values to them.
 //!
 //! A write erases a register's previous value, so little is known about the version order. The
-//! initial version comes first, and a transaction that reads one version and writes another orders
-//! those two versions. Write dependencies are visible only through such reads, so a history of
-//! registers reveals less than a history of [lists](super::list_append).
+//! initial version comes first, and if a transaction reads one version and writes another, the
+//! version read precedes the version written. Write dependencies are visible only through such
+//! reads, so a history of registers reveals less than a history of [lists](super::list_append).
 
 mod reads;
 mod recency;
@@ -11,7 +11,7 @@ mod recency;
 mod tests;
 mod versions;
 
-use super::analysis::{Found, Requested, TxnAnalysis, find_cycles};
+use super::analysis::{Anomalies, RequestedModels, TxnAnalysis, find_cycles};
 use super::explain::DataType;
 use super::graph::{Access, Dependencies, Link, Node, Relation};
 use super::lost_update;
@@ -21,11 +21,11 @@ use crate::edn::Value;
 use crate::history::History;
 use versions::{Versions, external_reads, external_writes};
 
-/// Checks the `txn` operations of a history against consistency models, named as for Maelstrom's
-/// `--consistency-models`.
+/// Checks the `txn` operations of a history against consistency models. The model names are the
+/// same as for Maelstrom's `--consistency-models` option.
 ///
-/// The verdict is unknown if a model is unknown, a transaction read a value that several
-/// transactions wrote to that key, or the transactions share no key.
+/// The verdict is unknown if a model name is not recognized, if a value that was read has several
+/// writers, or if the transactions share no key.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, false)
 }
@@ -36,17 +36,17 @@ pub fn check_in_real_time(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, true)
 }
 
-fn check_with(history: &History, models: &[String], in_real_time: bool) -> TxnAnalysis {
-    let requested = Requested::of(models);
-    let mut found = Found::default();
-    let mut unwritten = None;
+fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnAnalysis {
+    let requested = RequestedModels::from_names(models);
+    let mut anomalies = Anomalies::default();
+    let mut unwritten_remark = None;
     let failure = match Transactions::parse(history, "w") {
         Ok(txns) => {
-            let in_real_time =
-                in_real_time && requested.forbids_stale_reads() && txns.have_invocations();
-            let versions = Versions::of(&txns, in_real_time, &mut found);
-            unwritten = reads::find(&txns, &mut found);
-            lost_update::find(&txns, &mut found);
+            let use_real_time =
+                use_real_time && requested.forbids_stale_reads() && txns.have_invocations();
+            let versions = Versions::infer(&txns, use_real_time, &mut anomalies);
+            unwritten_remark = reads::find(&txns, &mut anomalies);
+            lost_update::find(&txns, &mut anomalies);
             let registers = Registers {
                 txns: &txns,
                 versions: &versions,
@@ -56,13 +56,16 @@ fn check_with(history: &History, models: &[String], in_real_time: bool) -> TxnAn
                 &registers,
                 DataType::Register,
                 &requested,
-                &mut found,
+                &mut anomalies,
             );
-            versions.ambiguous(&txns).map(CheckerError::new)
+            versions
+                .describe_ambiguous_version(&txns)
+                .map(CheckerError::new)
         }
         Err(error) => Some(CheckerError::new(error)),
     };
-    TxnAnalysis::new(DataType::Register, &requested, found, failure).with_remark(unwritten)
+    TxnAnalysis::new(DataType::Register, &requested, anomalies, failure)
+        .with_remark(unwritten_remark)
 }
 
 /// Infers dependencies from registers.
@@ -91,7 +94,7 @@ impl<'h> Dependencies<'h> for Registers<'_, 'h> {
         }
         for (step, write) in external_writes(txn) {
             let key = write.key;
-            let mut link = |relation, first, version| {
+            let mut add_link = |relation, first, version| {
                 yield_link(Link {
                     relation,
                     first,
@@ -101,16 +104,16 @@ impl<'h> Dependencies<'h> for Registers<'_, 'h> {
                     next: Some(write.value),
                 });
             };
-            for version in self.versions.before(key, write.value) {
+            for version in self.versions.predecessors(key, write.value) {
                 let (writers, readers) = (
                     self.versions.writers(key, version),
                     self.versions.readers(key, version),
                 );
-                writers.for_each(|writer| link(Relation::Ww, writer, Some(version)));
-                readers.for_each(|reader| link(Relation::Rw, reader, Some(version)));
+                writers.for_each(|writer| add_link(Relation::Ww, writer, Some(version)));
+                readers.for_each(|reader| add_link(Relation::Rw, reader, Some(version)));
             }
             let readers = self.versions.readers(key, &Value::Nil);
-            readers.for_each(|reader| link(Relation::Rw, reader, None));
+            readers.for_each(|reader| add_link(Relation::Rw, reader, None));
         }
     }
 }

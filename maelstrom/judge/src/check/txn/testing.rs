@@ -8,18 +8,19 @@ use crate::notation::history;
 /// Returns the invocation and completion of a transaction such as `[[:append x 1] [:r y [2 3]]]`. A
 /// prefix of `fail` or `info` sets the outcome.
 fn entries(process: u64, txn: &str) -> [String; 2] {
-    let (end, steps) = match txn.split_once(' ') {
-        Some((end @ ("fail" | "info"), steps)) => (end, steps),
+    let (outcome, steps) = match txn.split_once(' ') {
+        Some((outcome @ ("fail" | "info"), steps)) => (outcome, steps),
         _ => ("ok", txn),
     };
-    ["invoke", end].map(|kind| format!("{process} {kind} txn {steps}"))
+    ["invoke", outcome].map(|kind| format!("{process} {kind} txn {steps}"))
 }
 
 /// Returns a history in which all transactions are concurrent, each in its own process.
 pub fn concurrent(txns: &[&str]) -> History {
     let entries = (0..).zip(txns).map(|(process, txn)| entries(process, txn));
-    let (begins, ends): (Vec<String>, Vec<String>) = entries.map(<(_, _)>::from).unzip();
-    history(&[begins, ends].concat().join("\n"))
+    let (invocations, completions): (Vec<String>, Vec<String>) =
+        entries.map(<(_, _)>::from).unzip();
+    history(&[invocations, completions].concat().join("\n"))
 }
 
 /// Returns a history in which the transactions run one after another, each in the given process.
@@ -38,7 +39,7 @@ pub fn models(names: &[&str]) -> Vec<String> {
 /// Asserts that an analysis reports exactly `anomalies`, explains them, and has the verdict
 /// `invalid`. If `anomalies` is empty, the verdict must be `valid`.
 #[track_caller]
-pub fn assert_finds(analysis: &TxnAnalysis, anomalies: &[&str]) {
+pub fn assert_reports(analysis: &TxnAnalysis, anomalies: &[&str]) {
     let text = analysis.explanation();
     assert_eq!(analysis.anomaly_types(), anomalies, "{text:#?}");
     assert_eq!(

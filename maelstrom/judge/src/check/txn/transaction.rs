@@ -14,12 +14,12 @@ pub type Key = u32;
 /// A micro-operation: one read or write step of a transaction.
 #[derive(Clone, Copy, Debug)]
 pub struct Mop<'h> {
-    /// Whether this is a read (`[:r k v]`) and not a write (`[:append k v]` or `[:w k v]`).
+    /// Whether this is a read (`[:r k v]`) rather than a write (`[:append k v]` or `[:w k v]`).
     pub is_read: bool,
     /// The key.
     pub key: Key,
-    /// Whether the step interacts with other transactions. That is true for a read of a key that no
-    /// earlier step accessed, and for the last write to a key.
+    /// Whether the step interacts with other transactions. A read is external if no earlier step
+    /// accessed its key. A write is external if it is the last write to its key.
     pub is_external: bool,
     /// The value read or written. Reads of a transaction that did not end `ok` have the value
     /// `nil`.
@@ -57,34 +57,40 @@ impl<'h> Transaction<'h> {
 
     /// Returns the reads with their positions.
     pub fn reads(&self) -> impl Iterator<Item = (usize, &Mop<'h>)> {
-        self.mops.iter().enumerate().filter(|(_, mop)| mop.is_read)
+        self.mops
+            .iter()
+            .enumerate()
+            .filter(|(_, micro_op)| micro_op.is_read)
     }
 
     /// Returns the writes with their positions.
     pub fn writes(&self) -> impl Iterator<Item = (usize, &Mop<'h>)> {
-        self.mops.iter().enumerate().filter(|(_, mop)| !mop.is_read)
+        self.mops
+            .iter()
+            .enumerate()
+            .filter(|(_, micro_op)| !micro_op.is_read)
     }
 }
 
-/// Every transaction of a history, in the order of their completions.
+/// Every transaction of a history, in completion order.
 #[derive(Clone, Debug, Default)]
 pub struct Transactions<'h> {
     /// The transactions. Their indices are the nodes of the dependency graph.
     pub all: Vec<Transaction<'h>>,
-    /// The keys by number.
+    /// The value of each key, indexed by `Key`.
     pub keys: Vec<&'h Value>,
 }
 
 impl<'h> Transactions<'h> {
-    /// Parses the `txn` operations of clients. `write` is the name of the write function: `append`
+    /// Parses the `txn` operations of clients. `write_function` is the name of the write function: `append`
     /// or `w`.
     ///
     /// # Errors
     ///
     /// Returns an error that names the first invalid operation. An operation is invalid if it is
-    /// not a sequence of `[f k v]` in which `f` is `r` or the write function, or if it ended ok
-    /// with different steps than it requested.
-    pub fn parse(history: &'h History, write: &str) -> Result<Transactions<'h>, String> {
+    /// not a sequence of `[f k v]` in which `f` is `r` or the write function, or if it ended `ok`
+    /// and the steps of the reply differ from those of the request.
+    pub fn parse(history: &'h History, write_function: &str) -> Result<Transactions<'h>, String> {
         let mut parsed = Transactions::default();
         let mut keys = Interner::default();
         let mut latest = LatestAccess::default();
@@ -101,7 +107,7 @@ impl<'h> Transactions<'h> {
             };
             let steps = value.as_seq().unwrap_or_default();
             if let (Kind::Ok, Some(invocation)) = (outcome, invocation)
-                && !repeats(steps, invocation.value.as_seq().unwrap_or_default())
+                && !matches_request(steps, invocation.value.as_seq().unwrap_or_default())
             {
                 return Err(format!(
                     "operation {} requested {}, but the reply has different steps: {value}. A reply must \
@@ -111,11 +117,13 @@ impl<'h> Transactions<'h> {
             }
             let mut mops = Vec::with_capacity(steps.len());
             for step in steps {
-                let (is_read, key, value) = parse_step(step, write).ok_or_else(|| {
+                let (is_read, key, value) = parse_step(step, write_function).ok_or_else(|| {
                     let index = operation.index;
-                    format!("operation {index} is not a transaction of r and {write}: {value}")
+                    format!(
+                        "operation {index} is not a transaction of r and {write_function}: {value}"
+                    )
                 })?;
-                let key = keys.of(key) as Key;
+                let key = keys.intern(key) as Key;
                 mops.push(Mop {
                     is_read,
                     key,
@@ -152,12 +160,12 @@ impl<'h> Transactions<'h> {
 
     /// Returns, for each committed transaction, the previous committed transaction of its process.
     pub fn sessions(&self) -> Vec<Option<Node>> {
-        let mut latest: BTreeMap<Process, Node> = BTreeMap::new();
-        let mut before = vec![None; self.all.len()];
+        let mut last_by_process: BTreeMap<Process, Node> = BTreeMap::new();
+        let mut predecessors = vec![None; self.all.len()];
         for (node, txn) in self.ok() {
-            before[node] = latest.insert(txn.operation.process, node);
+            predecessors[node] = last_by_process.insert(txn.operation.process, node);
         }
-        before
+        predecessors
     }
 
     /// Returns the committed transactions with their indices.
@@ -166,47 +174,48 @@ impl<'h> Transactions<'h> {
     }
 }
 
-/// The last transactions that accessed each key.
+/// For each key, the last transaction that accessed it and the last transaction that wrote it.
 #[derive(Default)]
 struct LatestAccess {
-    touched: Vec<Option<usize>>,
-    written: Vec<Option<usize>>,
+    last_accessor: Vec<Option<usize>>,
+    last_writer: Vec<Option<usize>>,
 }
 
 impl LatestAccess {
     /// Marks the external steps of transaction `txn`.
-    fn mark_external(&mut self, mops: &mut [Mop<'_>], txn: usize, keys: usize) {
-        self.touched.resize(keys, None);
-        self.written.resize(keys, None);
-        for mop in mops.iter_mut() {
-            let before = self.touched[mop.key as usize].replace(txn);
-            mop.is_external = mop.is_read && before != Some(txn);
+    fn mark_external(&mut self, mops: &mut [Mop<'_>], txn: usize, key_count: usize) {
+        self.last_accessor.resize(key_count, None);
+        self.last_writer.resize(key_count, None);
+        for micro_op in mops.iter_mut() {
+            let previous_accessor = self.last_accessor[micro_op.key as usize].replace(txn);
+            micro_op.is_external = micro_op.is_read && previous_accessor != Some(txn);
         }
-        for mop in mops.iter_mut().rev().filter(|mop| !mop.is_read) {
-            let later = self.written[mop.key as usize].replace(txn);
-            mop.is_external = later != Some(txn);
+        for micro_op in mops.iter_mut().rev().filter(|micro_op| !micro_op.is_read) {
+            let later_writer = self.last_writer[micro_op.key as usize].replace(txn);
+            micro_op.is_external = later_writer != Some(txn);
         }
     }
 }
 
 /// Returns whether a reply repeats the steps of its request, with the same functions, keys and
 /// written values.
-fn repeats(reply: &[Value], request: &[Value]) -> bool {
-    let same = |(reply, request): (&Value, &Value)| match (reply.as_seq(), request.as_seq()) {
+fn matches_request(reply: &[Value], request: &[Value]) -> bool {
+    let is_same_step = |(reply, request): (&Value, &Value)| match (reply.as_seq(), request.as_seq())
+    {
         (Some([f, key, value]), Some([request_f, request_key, request_value])) => {
             let is_read = f.as_keyword().or(f.as_str()) == Some("r");
             f == request_f && key == request_key && (is_read || value == request_value)
         }
         _ => false,
     };
-    reply.len() == request.len() && reply.iter().zip(request).all(same)
+    reply.len() == request.len() && reply.iter().zip(request).all(is_same_step)
 }
 
-fn parse_step<'h>(step: &'h Value, write: &str) -> Option<(bool, &'h Value, &'h Value)> {
+fn parse_step<'h>(step: &'h Value, write_function: &str) -> Option<(bool, &'h Value, &'h Value)> {
     let [f, key, value] = step.as_seq()? else {
         return None;
     };
     let name = f.as_keyword().or(f.as_str())?;
     let is_read = name == "r";
-    (is_read || name == write).then_some((is_read, key, value))
+    (is_read || name == write_function).then_some((is_read, key, value))
 }

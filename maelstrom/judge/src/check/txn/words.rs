@@ -2,8 +2,8 @@
 
 use crate::edn::Value;
 
-/// Formats a step of a transaction or of a log operation, such as `read key 3: 5 6`. Shows only the
-/// last `elements_max` elements of a list.
+/// Formats a micro-operation of a transaction or of a log operation, such as `read key 3: 5 6`.
+/// Shows only the last `elements_max` elements of a list.
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     let Some([name, key, value]) = step.as_seq() else {
         return match step.as_seq() {
@@ -43,7 +43,7 @@ pub(crate) fn in_words(transaction: &Value) -> String {
 }
 
 /// Formats a list like `1 2 3`.
-pub(crate) fn list_in_words(list: &Value) -> String {
+pub(crate) fn format_list(list: &Value) -> String {
     match list.as_seq() {
         Some([]) => "empty".to_owned(),
         Some(list) => list.iter().map(Value::words).collect::<Vec<_>>().join(" "),

@@ -1,15 +1,17 @@
-//! A prefix of a register's history, and the blocks that its calls form.
+//! A prefix of a register's history, and its *blocks*: the groups of calls that must be contiguous
+//! in any linearization.
 
 use std::collections::BTreeSet;
 
-use super::{Block, Conflict, OnceWritten, Precedes, Reason};
+use super::{Block, Conflict, Precedes, Reason, UniqueWrites};
 use crate::check::linearizable::model::{RegisterOp, Symbol};
 use crate::check::linearizable::register::NIL;
 
 /// The calls that use one value.
 #[derive(Clone, Copy, Debug, Default)]
 struct ValueUses {
-    /// Whether an answered call needs the value, directly or indirectly.
+    /// Whether an answered call observed the value, either directly or through a chain of
+    /// unanswered compare-and-sets.
     is_needed: bool,
     /// The read that returned first.
     first_read: Option<u32>,
@@ -21,7 +23,7 @@ struct ValueUses {
 
 /// The history up to time `end`.
 pub struct Prefix<'a> {
-    once: &'a OnceWritten<'a>,
+    writes: &'a UniqueWrites<'a>,
     end: usize,
     values: Vec<ValueUses>,
     /// The number of values that were definitely set.
@@ -30,21 +32,21 @@ pub struct Prefix<'a> {
 
 impl<'a> Prefix<'a> {
     /// Determines which calls need each value, and which call replaced it.
-    pub fn new(once: &'a OnceWritten<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
+    pub fn new(writes: &'a UniqueWrites<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
         let mut prefix = Prefix {
-            once,
+            writes,
             end,
-            values: vec![ValueUses::default(); once.setters.len()],
+            values: vec![ValueUses::default(); writes.setters.len()],
             set_count: 0,
         };
-        for call in 0..once.calls.len() {
+        for call in 0..writes.calls.len() {
             if prefix.returned(call).is_some()
                 && let Some(value) = prefix.op(call).needs()
             {
                 if prefix.op(call).sets().is_none() {
                     prefix.add_read(value, call);
                 }
-                prefix.need(value, call)?;
+                prefix.mark_needed(value, call)?;
             }
         }
         for value in 0..prefix.values.len() as Symbol {
@@ -53,8 +55,8 @@ impl<'a> Prefix<'a> {
             };
             prefix.set_count += 1;
             if let Some(replaced) = prefix.op(setter).needs() {
-                let place = &mut prefix.values[replaced as usize].replaced_by;
-                if let Some(other) = place.replace(setter as u32) {
+                let slot = &mut prefix.values[replaced as usize].replaced_by;
+                if let Some(other) = slot.replace(setter as u32) {
                     let both = [other as usize, setter];
                     let calls: Vec<usize> =
                         prefix.setter(replaced).into_iter().chain(both).collect();
@@ -66,16 +68,18 @@ impl<'a> Prefix<'a> {
     }
 
     fn op(&self, call: usize) -> RegisterOp {
-        self.once.calls[call].op
+        self.writes.calls[call].op
     }
 
     /// Returns the call's return time, if it returned within the prefix.
     fn returned(&self, call: usize) -> Option<usize> {
-        self.once.calls[call].returned.filter(|at| *at < self.end)
+        self.writes.calls[call]
+            .returned
+            .filter(|time| *time < self.end)
     }
 
     fn invoked(&self, call: usize) -> usize {
-        self.once.calls[call].invoked
+        self.writes.calls[call].invoked
     }
 
     fn add_read(&mut self, value: Symbol, read: usize) {
@@ -98,10 +102,10 @@ impl<'a> Prefix<'a> {
     }
 
     /// Records that a call needs a value. If an unanswered compare-and-set produced the value, the
-    /// value that it replaced is needed too.
-    fn need(&mut self, mut value: Symbol, mut call: usize) -> Result<(), Conflict> {
+    /// previous value is needed too.
+    fn mark_needed(&mut self, mut value: Symbol, mut call: usize) -> Result<(), Conflict> {
         while !std::mem::replace(&mut self.values[value as usize].is_needed, true) && value != NIL {
-            let setter = self.once.setters[value as usize];
+            let setter = self.writes.setters[value as usize];
             let Some(setter) = setter.filter(|&setter| self.invoked(setter) < self.end) else {
                 return Err(self.conflict(Reason::NeverSet(call), &[call]));
             };
@@ -117,9 +121,9 @@ impl<'a> Prefix<'a> {
 
     /// Returns the call that set a value, if that call definitely took effect.
     fn setter(&self, value: Symbol) -> Option<usize> {
-        let setter = self.once.setters[value as usize]?;
-        let has_effect = self.returned(setter).is_some() || self.values[value as usize].is_needed;
-        has_effect.then_some(setter)
+        let setter = self.writes.setters[value as usize]?;
+        let took_effect = self.returned(setter).is_some() || self.values[value as usize].is_needed;
+        took_effect.then_some(setter)
     }
 
     /// Returns the values of a block, starting at `first`.
@@ -138,27 +142,28 @@ impl<'a> Prefix<'a> {
             ..
         } = self.values[NIL as usize];
         let mut blocks = Vec::new();
-        let mut placed = 0;
+        let mut placed_count = 0;
         if first_read.is_some() || replaced_by.is_some() {
-            blocks.push(self.block(NIL, &mut placed)?);
+            blocks.push(self.build_block(NIL, &mut placed_count)?);
             // No call sets the initial value, so exclude it from the count of placed values.
-            placed -= 1;
+            placed_count -= 1;
         }
         for value in 0..self.values.len() as Symbol {
             let setter = self.setter(value);
             if setter.is_some_and(|setter| self.op(setter).needs().is_none()) {
-                blocks.push(self.block(value, &mut placed)?);
+                blocks.push(self.build_block(value, &mut placed_count)?);
             }
         }
-        match placed == self.set_count {
-            true => Ok(blocks),
-            false => Err(self.cycle(&blocks)),
+        if placed_count == self.set_count {
+            Ok(blocks)
+        } else {
+            Err(self.cycle_conflict(&blocks))
         }
     }
 
-    /// Builds the block that starts with the value `first`. Fails if a call returned before an
-    /// earlier call in the block was invoked.
-    fn block(&self, first: Symbol, placed: &mut usize) -> Result<Block, Conflict> {
+    /// Builds the block that starts with the value `first`. Returns an error if the order of calls
+    /// within the block contradicts real time.
+    fn build_block(&self, first: Symbol, placed_count: &mut usize) -> Result<Block, Conflict> {
         let mut block = Block {
             first,
             last: first,
@@ -171,28 +176,30 @@ impl<'a> Prefix<'a> {
         for value in self.values_from(first) {
             let uses = self.values[value as usize];
             if let Some(setter) = self.setter(value) {
-                self.append(&mut block, setter, setter)?;
+                self.extend_block(&mut block, setter, setter)?;
             }
             if let (Some(first), Some(last)) = (uses.first_read, uses.last_read) {
-                self.append(&mut block, first as usize, last as usize)?;
+                self.extend_block(&mut block, first as usize, last as usize)?;
             }
             block.last = value;
-            *placed += 1;
+            *placed_count += 1;
         }
         Ok(block)
     }
 
     /// Adds a group of calls to a block. `first` is the call in the group that returned first, and
     /// `last` is the call that was invoked last.
-    fn append(&self, block: &mut Block, first: usize, last: usize) -> Result<(), Conflict> {
+    fn extend_block(&self, block: &mut Block, first: usize, last: usize) -> Result<(), Conflict> {
         if let Some(returned) = self.returned(first) {
-            if let (invoked, Some(before)) = block.invoked
+            if let (invoked, Some(earlier_call)) = block.invoked
                 && returned + 1 < invoked
             {
-                let calls = [first, before];
+                let calls = [first, earlier_call];
                 let setters = self.setters_between(block.first, calls.map(|call| self.value(call)));
                 let calls: Vec<usize> = setters.chain(calls).collect();
-                return Err(self.conflict(Reason::TooEarly(Precedes(first, before)), &calls));
+                return Err(
+                    self.conflict(Reason::OrderInverted(Precedes(first, earlier_call)), &calls)
+                );
             }
             block.returned = block.returned.min((returned + 1, Some(first)));
         }
@@ -201,10 +208,10 @@ impl<'a> Prefix<'a> {
     }
 
     /// Explains why two blocks must each come before the other.
-    pub fn interleaved(&self, a: Block, b: Block) -> Conflict {
+    pub fn interleaving_conflict(&self, a: Block, b: Block) -> Conflict {
         // The initial value precedes everything else, regardless of return times.
         let precedes = |a: &Block, b: &Block| Some(Precedes(a.returned.1?, b.invoked.1?));
-        let linked = |block: &Block| -> Vec<usize> {
+        let linking_calls = |block: &Block| -> Vec<usize> {
             let calls = [block.returned.1, block.invoked.1];
             // In the block of the initial value, the chain must be shown from its start.
             let values = calls.map(|call| call.map_or(NIL, |call| self.value(call)));
@@ -213,34 +220,34 @@ impl<'a> Prefix<'a> {
         };
         let reason = match (precedes(&a, &b), precedes(&b, &a)) {
             (Some(one), Some(other)) => Reason::Interleaved([one, other]),
-            (Some(one), None) | (None, Some(one)) => Reason::TooEarly(one),
+            (Some(one), None) | (None, Some(one)) => Reason::OrderInverted(one),
             (None, None) => unreachable!("there is one initial value"),
         };
-        self.conflict(reason, &[linked(&a), linked(&b)].concat())
+        self.conflict(reason, &[linking_calls(&a), linking_calls(&b)].concat())
     }
 
-    /// Returns the value that a call sets, or for a read the value that it needs.
+    /// Returns the value that a call wrote or, for a read, the value that it returned.
     fn value(&self, call: usize) -> Symbol {
         let (RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Cas(_, value)) =
             self.op(call);
         value
     }
 
-    /// Returns the calls that set the values from `one` to `other`, in either order, in the block
-    /// that starts with `first`.
+    /// Returns the setters of all values between `one` and `other`, inclusive. Both values belong
+    /// to the block that starts with `first`, and may appear there in either order.
     fn setters_between(
         &self,
         first: Symbol,
         [one, other]: [Symbol; 2],
     ) -> impl Iterator<Item = usize> + '_ {
-        let is_end = move |value: &Symbol| *value == one || *value == other;
-        let mut ends_left = if one == other { 1 } else { 2 };
-        let from_one = self
+        let is_endpoint = move |value: &Symbol| *value == one || *value == other;
+        let mut endpoints_left = if one == other { 1 } else { 2 };
+        let from_first_endpoint = self
             .values_from(first)
-            .skip_while(move |value| !is_end(value));
-        let between = from_one.take_while(move |value| {
-            let is_between = ends_left > 0;
-            ends_left -= usize::from(is_between && is_end(value));
+            .skip_while(move |value| !is_endpoint(value));
+        let between = from_first_endpoint.take_while(move |value| {
+            let is_between = endpoints_left > 0;
+            endpoints_left -= usize::from(is_between && is_endpoint(value));
             is_between
         });
         between.filter_map(|value| self.setter(value))
@@ -248,14 +255,15 @@ impl<'a> Prefix<'a> {
 
     /// Finds a cycle of calls in which each needs the value that the next one sets. `blocks`
     /// contains the calls that are not on a cycle.
-    fn cycle(&self, blocks: &[Block]) -> Conflict {
+    fn cycle_conflict(&self, blocks: &[Block]) -> Conflict {
         let mut placed = vec![false; self.values.len()];
         for block in blocks {
             self.values_from(block.first)
                 .for_each(|value| placed[value as usize] = true);
         }
-        let mut all = 0..self.values.len() as Symbol;
-        let start = all.find(|&value| !placed[value as usize] && self.setter(value).is_some());
+        let mut all_values = 0..self.values.len() as Symbol;
+        let start =
+            all_values.find(|&value| !placed[value as usize] && self.setter(value).is_some());
         let mut value = start.expect("some value is in no block");
         let mut cycle = Vec::new();
         // Follow each value to the value that it replaced, until a value repeats.
@@ -275,39 +283,39 @@ impl<'a> Prefix<'a> {
         self.conflict(Reason::Cycle, &calls)
     }
 
-    /// Builds a conflict from `calls`, and adds a witness for each unanswered call: a call that
-    /// proves that it took effect.
+    /// Builds a conflict from `calls`, and adds a witness for each unanswered call. The witness
+    /// observed the unanswered call's value, which proves that the call took effect.
     fn conflict(&self, reason: Reason, calls: &[usize]) -> Conflict {
-        let mut all = BTreeSet::new();
+        let mut involved_calls = BTreeSet::new();
         for &call in calls {
             let mut next = Some(call);
-            while let Some(call) = next.filter(|&call| all.insert(call)) {
+            while let Some(call) = next.filter(|&call| involved_calls.insert(call)) {
                 let is_unanswered = self.returned(call).is_none();
                 let value = self.op(call).sets().filter(|_| is_unanswered);
                 next = value.and_then(|value| self.witness(value));
             }
         }
-        let mut all: Vec<usize> = all.into_iter().collect();
-        all.sort_unstable_by_key(|&call| self.invoked(call));
-        let returns = all
+        let mut involved_calls: Vec<usize> = involved_calls.into_iter().collect();
+        involved_calls.sort_unstable_by_key(|&call| self.invoked(call));
+        let returns = involved_calls
             .iter()
             .filter_map(|&call| Some((self.returned(call)?, call)));
         Conflict {
             reason,
-            last: returns.max().expect("an answered call needs the others"),
-            calls: all,
+            last_return: returns.max().expect("an answered call needs the others"),
+            calls: involved_calls,
         }
     }
 
-    /// Returns a call that needs `value`.
+    /// Returns a call that observed `value`.
     fn witness(&self, value: Symbol) -> Option<usize> {
         let uses = self.values[value as usize];
         if let Some(call) = uses.first_read.or(uses.replaced_by) {
             return Some(call as usize);
         }
-        let calls = 0..self.once.calls.len();
-        let mut needing = calls.filter(|&call| self.op(call).needs() == Some(value));
-        needing.find(|&call| {
+        let calls = 0..self.writes.calls.len();
+        let mut dependent_calls = calls.filter(|&call| self.op(call).needs() == Some(value));
+        dependent_calls.find(|&call| {
             let sets = self.op(call).sets();
             self.returned(call).is_some()
                 || sets.is_some_and(|value| self.values[value as usize].is_needed)
@@ -316,7 +324,7 @@ impl<'a> Prefix<'a> {
 
     /// Returns a linearization. Blocks are sorted by the midpoint between their earliest return and
     /// their latest invocation, which respects the real-time order between any two blocks.
-    pub fn order(&self, mut blocks: Vec<Block>) -> Vec<usize> {
+    pub fn linearization(&self, mut blocks: Vec<Block>) -> Vec<usize> {
         blocks.sort_unstable_by_key(|block| block.returned.0 + block.invoked.0);
         let mut positions = vec![0_u32; self.values.len()];
         let values = blocks
@@ -324,8 +332,8 @@ impl<'a> Prefix<'a> {
             .flat_map(|block| self.values_from(block.first));
         values
             .zip(0..)
-            .for_each(|(value, place)| positions[value as usize] = place);
-        let placed = (0..self.once.calls.len()).filter_map(|call| {
+            .for_each(|(value, position)| positions[value as usize] = position);
+        let placed = (0..self.writes.calls.len()).filter_map(|call| {
             let op = self.op(call);
             match op.sets() {
                 Some(value) if self.setter(value).is_some() => {
@@ -337,8 +345,8 @@ impl<'a> Prefix<'a> {
                 _ => None,
             }
         });
-        let mut order: Vec<(u32, bool, usize)> = placed.collect();
-        order.sort_unstable();
-        order.into_iter().map(|(_, _, call)| call).collect()
+        let mut linearization: Vec<(u32, bool, usize)> = placed.collect();
+        linearization.sort_unstable();
+        linearization.into_iter().map(|(_, _, call)| call).collect()
     }
 }

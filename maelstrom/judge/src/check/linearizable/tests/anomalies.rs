@@ -25,7 +25,7 @@ fn assert_valid(entries: &str) {
 }
 
 #[test]
-fn a_stale_read_is_caught() {
+fn stale_read_is_detected() {
     assert_invalid(
         "0 invoke write 1
          0 ok write 1
@@ -45,7 +45,7 @@ fn a_stale_read_is_caught() {
 }
 
 #[test]
-fn a_read_may_miss_a_concurrent_write() {
+fn read_may_miss_concurrent_write() {
     assert_valid(
         "0 invoke write 1
          0 ok write 1
@@ -57,7 +57,7 @@ fn a_read_may_miss_a_concurrent_write() {
 }
 
 #[test]
-fn a_lost_cas_is_caught() {
+fn lost_cas_is_detected() {
     assert_invalid(
         "0 invoke write 1
          0 ok write 1
@@ -77,7 +77,7 @@ fn a_lost_cas_is_caught() {
 }
 
 #[test]
-fn one_of_two_competing_cas_may_succeed() {
+fn competing_cas_with_one_winner_is_valid() {
     assert_valid(
         "0 invoke write 1
          0 ok write 1
@@ -89,7 +89,7 @@ fn one_of_two_competing_cas_may_succeed() {
 }
 
 #[test]
-fn a_failed_write_that_took_effect_is_caught() {
+fn read_of_failed_write_is_detected() {
     assert_invalid(
         "0 invoke write 1
          0 ok write 1
@@ -109,7 +109,7 @@ fn a_failed_write_that_took_effect_is_caught() {
 }
 
 #[test]
-fn an_unanswered_write_may_or_may_not_take_effect() {
+fn unanswered_write_may_or_may_not_take_effect() {
     let history_reading = |read: &str| {
         format!(
             "0 invoke write 1
@@ -126,7 +126,7 @@ fn an_unanswered_write_may_or_may_not_take_effect() {
 }
 
 #[test]
-fn a_write_without_an_answer_that_takes_effect_twice_is_caught() {
+fn reapplied_unanswered_write_is_detected() {
     assert_invalid(
         "0 invoke write 1
          0 ok write 1
@@ -153,7 +153,7 @@ fn a_write_without_an_answer_that_takes_effect_twice_is_caught() {
 }
 
 #[test]
-fn two_writes_without_an_answer_may_take_effect_one_after_the_other() {
+fn equal_unanswered_writes_may_both_take_effect() {
     assert_valid(
         "0 invoke write 1
          0 ok write 1
@@ -171,7 +171,7 @@ fn two_writes_without_an_answer_may_take_effect_one_after_the_other() {
 }
 
 #[test]
-fn a_split_brain_is_caught() {
+fn split_brain_is_detected() {
     assert_invalid(
         "0 invoke write 1
          1 invoke write 2
@@ -197,7 +197,7 @@ fn a_split_brain_is_caught() {
 }
 
 #[test]
-fn two_readers_that_see_writes_in_the_same_order_pass() {
+fn readers_agreeing_on_write_order_are_valid() {
     assert_valid(
         "2 invoke write 2
          0 invoke write 1
@@ -215,7 +215,7 @@ fn two_readers_that_see_writes_in_the_same_order_pass() {
 }
 
 #[test]
-fn a_read_from_the_future_is_caught() {
+fn future_read_is_detected() {
     assert_invalid(
         "0 invoke read
          0 ok read 1
@@ -231,7 +231,7 @@ fn a_read_from_the_future_is_caught() {
 }
 
 #[test]
-fn a_read_may_see_a_write_in_progress() {
+fn read_may_see_concurrent_write() {
     assert_valid(
         "1 invoke write 1
          0 invoke read
@@ -241,7 +241,7 @@ fn a_read_may_see_a_write_in_progress() {
 }
 
 #[test]
-fn a_read_of_an_unwritten_value_is_caught() {
+fn read_of_unwritten_value_is_detected() {
     assert_invalid(
         "0 invoke write 1
          0 ok write 1
@@ -261,7 +261,7 @@ fn a_read_of_an_unwritten_value_is_caught() {
 }
 
 #[test]
-fn a_read_of_nil_fits_every_state() {
+fn nil_read_matches_any_state() {
     assert_valid(
         "0 invoke read
          0 ok read nil
@@ -273,7 +273,7 @@ fn a_read_of_nil_fits_every_state() {
 }
 
 #[test]
-fn a_cas_from_nil_requires_an_unwritten_register() {
+fn cas_from_nil_requires_unwritten_register() {
     assert_valid(
         "0 invoke cas [nil 1]
          0 ok cas [nil 1]",
@@ -286,7 +286,7 @@ fn a_cas_from_nil_requires_an_unwritten_register() {
 }
 
 #[test]
-fn a_chain_of_unanswered_cas_can_explain_a_read() {
+fn unanswered_cas_chain_can_explain_read() {
     let chain = |read: &str| {
         format!(
             "0 invoke write 1
@@ -306,7 +306,7 @@ fn a_chain_of_unanswered_cas_can_explain_a_read() {
 }
 
 #[test]
-fn an_operation_pending_at_the_end_counts_as_unanswered() {
+fn incomplete_operation_counts_as_unanswered() {
     assert_valid(
         "0 invoke write 1
          1 invoke read
@@ -315,7 +315,7 @@ fn an_operation_pending_at_the_end_counts_as_unanswered() {
 }
 
 #[test]
-fn read_of_nil_fits_every_state_unless_nil_is_a_value() {
+fn strict_nil_option_detects_lost_write() {
     let lost = history("0 invoke write 3\n0 ok write 3\n1 invoke read nil\n1 ok read nil");
     assert_eq!(check(&lost).verdict(), Verdict::Valid);
     let strict = Options {

@@ -1,5 +1,6 @@
 //! Tests of the linearizability checker. The submodules cover known anomalies and compare the
-//! checker with an independent one. This module covers the results format and large histories.
+//! checker with an independent implementation. This module covers the results format and large
+//! histories.
 
 mod anomalies;
 mod once_written;
@@ -11,7 +12,7 @@ use std::time::Duration;
 
 use expect_test::expect;
 
-use self::simulated::Clients;
+use self::simulated::ClientConfig;
 use super::check;
 use crate::check::{Analysis, Verdict};
 use crate::edn::{self, Value};
@@ -26,17 +27,17 @@ fn history(entries: &str) -> History {
         .filter(|entry| !entry.is_empty());
     History::new(entries.enumerate().map(|(i, entry)| {
         let mut words = entry.splitn(4, ' ');
-        let mut word = || words.next().unwrap_or("nil");
-        let process = Process::Client(word().parse().expect("a process"));
-        let kind = match word() {
+        let mut next_word = || words.next().unwrap_or("nil");
+        let process = Process::Client(next_word().parse().expect("a process"));
+        let kind = match next_word() {
             "invoke" => Kind::Invoke,
             "ok" => Kind::Ok,
             "fail" => Kind::Fail,
             "info" => Kind::Info,
             other => panic!("unknown kind {other}"),
         };
-        let f = Cow::Owned(word().to_owned());
-        let argument = edn::parse(word()).expect("an argument");
+        let f = Cow::Owned(next_word().to_owned());
+        let argument = edn::parse(next_word()).expect("an argument");
         Operation {
             index: i,
             time: Duration::from_millis(i as u64),
@@ -52,7 +53,7 @@ fn history(entries: &str) -> History {
 }
 
 #[test]
-fn an_unsupported_operation_makes_the_verdict_unknown() {
+fn unsupported_operation_makes_verdict_unknown() {
     let analysis = check(&history(
         "0 invoke append 1
          0 ok append 1",
@@ -62,13 +63,13 @@ fn an_unsupported_operation_makes_the_verdict_unknown() {
 }
 
 #[test]
-fn an_empty_history_is_linearizable() {
+fn empty_history_is_linearizable() {
     let analysis = check(&History::default());
     expect!["{:failures [], :results {}, :valid? true}"].assert_eq(&analysis.to_edn().to_string());
 }
 
 #[test]
-fn results_have_maelstroms_format() {
+fn results_match_maelstrom_format() {
     let entries = "0 invoke write 1
          0 ok write 1
          0 invoke read
@@ -128,12 +129,12 @@ fn results_have_maelstroms_format() {
 
 #[test]
 fn keys_are_checked_independently() {
-    let clients = Clients {
+    let clients = ClientConfig {
         operations: 60,
-        unanswered: 0.0,
-        ..Clients::default()
+        unanswered_fraction: 0.0,
+        ..ClientConfig::default()
     };
-    let invalid = simulated::misread(&simulated::history(clients, 1, 1), 1000, 1);
+    let invalid = simulated::corrupt_one_read(&simulated::history(clients, 1, 1), 1000, 1);
     let histories = [
         simulated::history(clients, 0, 0),
         invalid.expect("the history has reads"),
@@ -164,19 +165,21 @@ fn keys_are_checked_independently() {
 /// The default budget is enough for a long history on a single key, even with hundreds of
 /// unanswered operations.
 #[test]
-fn thousands_of_operations_on_one_key_are_decided() {
-    for (processes, values, unanswered) in [(20, 5, 0.03), (10, 5, 0.1), (10, 1000, 0.03)] {
-        let clients = Clients {
+fn long_single_key_history_stays_within_budget() {
+    for (processes, values, unanswered_fraction) in [(20, 5, 0.03), (10, 5, 0.1), (10, 1000, 0.03)]
+    {
+        let clients = ClientConfig {
             processes,
             operations: 2_000,
             values,
-            unanswered,
-            ..Clients::default()
+            unanswered_fraction,
+            ..ClientConfig::default()
         };
         let valid = simulated::history(clients, 0, 0);
         assert_eq!(check(&valid).verdict(), Verdict::Valid, "{clients:?}");
         // Reading a value that was never written is certain to be invalid.
-        let invalid = simulated::misread(&valid, i64::MAX, 0).expect("the history has reads");
+        let invalid =
+            simulated::corrupt_one_read(&valid, i64::MAX, 0).expect("the history has reads");
         assert_eq!(check(&invalid).verdict(), Verdict::Invalid, "{clients:?}");
     }
 }
@@ -184,17 +187,17 @@ fn thousands_of_operations_on_one_key_are_decided() {
 /// Returns a history with concurrent unanswered writes of `writes`, followed by sequential reads of
 /// `reads`.
 fn unanswered_writes_then_reads(writes: &[u32], reads: &[u32]) -> History {
-    let invoked = (0..).zip(writes);
-    let invoked = invoked.map(|(process, value)| format!("{process} invoke write {value}"));
+    let invocations = (0..).zip(writes);
+    let invocations = invocations.map(|(process, value)| format!("{process} invoke write {value}"));
     let read = |value: &u32| format!("1000 invoke read\n1000 ok read {value}");
-    let entries: Vec<String> = invoked.chain(reads.iter().map(read)).collect();
+    let entries: Vec<String> = invocations.chain(reads.iter().map(read)).collect();
     history(&entries.join("\n"))
 }
 
-/// Unanswered writes take effect in any order, but at most once each. An overwritten value cannot
-/// reappear unless it was written twice.
+/// Unanswered writes may take effect in any order, but each at most once. An overwritten value
+/// cannot reappear unless it was written twice.
 #[test]
-fn three_hundred_unanswered_writes_take_effect_late_and_once_each() {
+fn unanswered_writes_take_effect_at_most_once() {
     let values: Vec<u32> = (0..300).map(|i| i * 77 % 300).collect();
     let mut reads = values.clone();
     reads.reverse();
@@ -208,28 +211,30 @@ fn three_hundred_unanswered_writes_take_effect_late_and_once_each() {
     assert_eq!(verdict(&written_twice, &one_read_twice), Verdict::Valid);
 }
 
-/// With this many unanswered operations, neither the search nor the exact sweep terminates. The
-/// sweep that counts only the operations that set one value decides the history.
+/// With this many unanswered operations, neither the depth-first search nor the exact breadth-first
+/// search (the sweep) finishes. Only a relaxed sweep, which counts the writes of a single value,
+/// reaches a verdict.
 #[test]
-fn value_set_once_too_often_is_found_among_hundreds_of_unanswered_cas() {
+fn excess_write_is_detected_among_many_unanswered_cas() {
     const VALUES: u32 = 20;
     let pairs = (0..VALUES).flat_map(|from| (0..VALUES).map(move |to| (from, to)));
     let pairs = pairs.filter(|(from, to)| from != to);
     let cas = pairs
         .zip(0..)
         .map(|((from, to), process)| format!("{process} invoke cas [{from} {to}]"));
-    // The reads observe 0 once more often than there are cas operations that set 0.
-    let walk = (0..VALUES).flat_map(|i| [0, 1 + i % 3, 4 + i % 7]);
-    let reads = walk.map(|value| format!("1000 invoke read\n1000 ok read {value}"));
-    let start = ["1000 invoke write 19\n1000 ok write 19".to_owned()].into_iter();
-    let entries: Vec<String> = start.chain(cas).chain(reads).collect();
+    // The reads require the register to become 0 twenty times, but only 19 `cas` operations set it
+    // to 0.
+    let read_values = (0..VALUES).flat_map(|i| [0, 1 + i % 3, 4 + i % 7]);
+    let reads = read_values.map(|value| format!("1000 invoke read\n1000 ok read {value}"));
+    let initial_write = ["1000 invoke write 19\n1000 ok write 19".to_owned()].into_iter();
+    let entries: Vec<String> = initial_write.chain(cas).chain(reads).collect();
     let analysis = check(&history(&entries.join("\n")));
     assert_eq!(analysis.verdict(), Verdict::Invalid);
 }
 
 #[test]
-fn undecided_key_names_the_bound_that_stopped_the_search() {
-    let analysis = super::check_within(
+fn undecided_key_reports_search_budget() {
+    let analysis = super::check_with_budget(
         &unanswered_writes_then_reads(&[1, 2, 2, 3], &[3, 1, 2]),
         1,
         &Default::default(),

@@ -9,18 +9,18 @@ use super::oracle::is_linearizable;
 use crate::check::linearizable;
 use crate::check::linearizable::explain;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
-use crate::check::linearizable::once_written::{OnceWritten, Violation};
+use crate::check::linearizable::once_written::{UniqueWrites, Violation};
 use crate::check::linearizable::problem::Call;
 use crate::check::linearizable::register::{self, NIL};
 
-/// Generates calls whose intervals surround the times at which they took effect on a register. For
+/// Generates calls on a register. Each call takes effect between its invocation and its return. For
 /// half of the seeds, one read returns a random value instead. Also returns the number of values.
-fn calls(seed: u64) -> (Vec<Call>, usize) {
+fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (mut state, mut next) = (NIL, 1);
     let mut calls: Vec<Call> = Vec::new();
-    let slack = rng.random_range(1..6);
-    for number in 0..rng.random_range(2..10) {
+    let max_delay = rng.random_range(1..6);
+    for index in 0..rng.random_range(2..10) {
         let (op, to) = match rng.random_range(0..5) {
             0 | 1 => (RegisterOp::Read(state), state),
             2 => (RegisterOp::Cas(state, next), next),
@@ -31,12 +31,12 @@ fn calls(seed: u64) -> (Vec<Call>, usize) {
         let is_lost = rng.random_bool(0.1) && op.sets().is_some();
         state = if is_lost { state } else { to };
         // No two events have the same time.
-        let moment = |at: usize, end: usize| (at * 10 + number) * 2 + end;
+        let timestamp = |time: usize, end: usize| (time * 10 + index) * 2 + end;
         calls.push(Call {
             op,
-            invoked: moment(10 + number - rng.random_range(0..slack), 0),
+            invoked: timestamp(10 + index - rng.random_range(0..max_delay), 0),
             returned: (!is_lost && rng.random_bool(0.9))
-                .then(|| moment(10 + number + rng.random_range(0..slack), 1)),
+                .then(|| timestamp(10 + index + rng.random_range(0..max_delay), 1)),
         });
     }
     if rng.random_bool(0.5) {
@@ -53,12 +53,12 @@ fn calls(seed: u64) -> (Vec<Call>, usize) {
 
 /// Returns the calls that were invoked before `end`. Calls that return later become unanswered.
 fn prefix_before(calls: &[Call], end: usize) -> Vec<Call> {
-    let begun = calls.iter().filter(|call| call.invoked < end);
-    let cut = begun.map(|call| Call {
-        returned: call.returned.filter(|at| *at < end),
+    let invoked_calls = calls.iter().filter(|call| call.invoked < end);
+    let truncated = invoked_calls.map(|call| Call {
+        returned: call.returned.filter(|time| *time < end),
         ..*call
     });
-    cut.collect()
+    truncated.collect()
 }
 
 /// Asserts that `order` is legal for a register and respects real time.
@@ -75,7 +75,7 @@ fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
             .unwrap_or_else(|| panic!("seed {seed}: {calls:?}"));
         latest_invocation = latest_invocation.max(invoked);
         assert!(
-            returned.is_none_or(|at| at > latest_invocation),
+            returned.is_none_or(|time| time > latest_invocation),
             "seed {seed}"
         );
     }
@@ -86,8 +86,8 @@ fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
     );
 }
 
-/// Asserts that the history is linearizable exactly until the violating call returns, and that the
-/// calls of the conflict are not linearizable by themselves.
+/// Asserts that the history is linearizable before the violating call returns, but not afterward.
+/// Also asserts that the calls of the conflict are not linearizable by themselves.
 fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
     let end = calls[violation.call]
         .returned
@@ -115,36 +115,40 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
         .iter()
         .map(|&call| calls[call])
         .collect();
-    let sets = |value| {
+    let is_written = |value| {
         conflict_calls
             .iter()
             .any(|call| call.op.sets() == Some(value))
     };
-    // The conflict omits the call that set its first value, so treat that cas as a write.
-    let proof = prefix_before(&conflict_calls, end + 1)
+    // If a `cas` replaces a value whose writer is not part of the conflict, treat the `cas` as a
+    // write.
+    let counterexample = prefix_before(&conflict_calls, end + 1)
         .into_iter()
         .map(|call| Call {
             op: match call.op {
-                RegisterOp::Cas(from, to) if from != NIL && !sets(from) => RegisterOp::Write(to),
+                RegisterOp::Cas(from, to) if from != NIL && !is_written(from) => {
+                    RegisterOp::Write(to)
+                }
                 op => op,
             },
             ..call
         });
-    let proof: Vec<_> = proof.collect();
+    let counterexample: Vec<_> = counterexample.collect();
     assert!(
-        !is_linearizable(&proof),
-        "seed {seed}: {:?} {proof:?}",
+        !is_linearizable(&counterexample),
+        "seed {seed}: {:?} {counterexample:?}",
         violation.conflict.reason
     );
 }
 
 #[test]
-fn verdict_and_order_agree_with_the_definition() {
+fn verdict_and_order_match_brute_force() {
     let (mut valid, mut invalid) = (0, 0);
     for seed in 0..6_000 {
-        let (calls, values) = calls(seed);
-        let once_written = OnceWritten::new(&calls, values).expect("every value is set once");
-        match once_written.decide() {
+        let (calls, value_count) = generate_calls(seed);
+        let unique_writes =
+            UniqueWrites::new(&calls, value_count).expect("every value is set once");
+        match unique_writes.linearize() {
             Ok(order) => {
                 assert!(is_linearizable(&calls), "seed {seed}: {calls:?}");
                 assert_order(&calls, &order, seed);
@@ -167,19 +171,19 @@ fn verdict_and_order_agree_with_the_definition() {
 }
 
 #[test]
-fn value_that_may_have_been_set_twice_is_left_to_the_search() {
-    let call = |op, at| Call {
+fn duplicate_values_disable_the_fast_check() {
+    let call = |op, time| Call {
         op,
-        invoked: at,
+        invoked: time,
         returned: None,
     };
-    let twice = [
+    let duplicate_writes = [
         call(RegisterOp::Write(1), 0),
         call(RegisterOp::Cas(2, 1), 1),
     ];
-    assert!(OnceWritten::new(&twice, 3).is_none());
-    assert!(OnceWritten::new(&twice[..1], 3).is_some());
-    assert!(OnceWritten::new(&[call(RegisterOp::Write(NIL), 0)], 1).is_none());
+    assert!(UniqueWrites::new(&duplicate_writes, 3).is_none());
+    assert!(UniqueWrites::new(&duplicate_writes[..1], 3).is_some());
+    assert!(UniqueWrites::new(&[call(RegisterOp::Write(NIL), 0)], 1).is_none());
 }
 
 #[track_caller]
@@ -187,14 +191,14 @@ fn assert_explanation(entries: &str, expected: Expect) {
     let history = history(entries);
     let options = linearizable::Options::default();
     let keys = register::by_key(&history, &options);
-    let once_written = OnceWritten::new(&keys[0].calls, keys[0].symbols.values.len());
-    let violation = once_written.expect("every value is set once").decide();
+    let unique_writes = UniqueWrites::new(&keys[0].calls, keys[0].symbols.values.len());
+    let violation = unique_writes.expect("every value is set once").linearize();
     let violation = violation.expect_err("there is no order");
-    expected.assert_eq(&explain::violation(&keys[0], violation).text);
+    expected.assert_eq(&explain::explain_violation(&keys[0], violation).text);
 }
 
 #[test]
-fn contradicting_values_are_shown() {
+fn explanation_shows_conflicting_values() {
     assert_explanation(
         "0 invoke write 1
          0 ok write 1

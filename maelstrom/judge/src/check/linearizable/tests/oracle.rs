@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::simulated::{self, Clients};
+use super::simulated::{self, ClientConfig};
 use crate::check::linearizable;
 use crate::check::linearizable::configuration::ReuseLimit;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
@@ -11,19 +11,19 @@ use crate::check::linearizable::register::{self, NIL};
 use crate::check::linearizable::search::{Outcome, search};
 use crate::check::linearizable::sweep::sweep;
 use crate::check::linearizable::window;
-use crate::check::linearizable::{check, check_within};
+use crate::check::linearizable::{check, check_with_budget};
 use crate::check::{Analysis, Verdict};
 use crate::history::History;
 
 /// Returns the number of seeds per property. The environment variable `EDDY_SEEDS` overrides it.
-fn seeds() -> u64 {
+fn seed_count() -> u64 {
     let configured = std::env::var("EDDY_SEEDS")
         .ok()
         .and_then(|n| n.parse().ok());
     configured.unwrap_or(2_000)
 }
 
-fn calls(history: &History) -> Vec<Call> {
+fn calls_of(history: &History) -> Vec<Call> {
     let options = linearizable::Options::default();
     let mut keys = register::by_key(history, &options);
     let [key] = keys.as_mut_slice() else {
@@ -36,8 +36,8 @@ fn calls(history: &History) -> Vec<Call> {
     std::mem::take(&mut key.calls)
 }
 
-/// Decides linearizability by brute force, independently of the checker. At each step it tries
-/// every call whose predecessors are done. Unanswered calls may be omitted.
+/// Decides linearizability by brute force, independently of the checker. Each step tries every call
+/// whose real-time predecessors have been placed. Unanswered calls may be omitted.
 pub(super) fn is_linearizable(calls: &[Call]) -> bool {
     assert!(
         calls.len() <= 64,
@@ -52,34 +52,34 @@ fn can_finish(
     calls: &[Call],
     done: u64,
     value: Symbol,
-    failed: &mut BTreeSet<(u64, Symbol)>,
+    dead_ends: &mut BTreeSet<(u64, Symbol)>,
 ) -> bool {
-    let open = || (0..calls.len()).filter(|call| done & 1 << call == 0);
-    let Some(first_return) = open().filter_map(|call| calls[call].returned).min() else {
+    let remaining = || (0..calls.len()).filter(|call| done & 1 << call == 0);
+    let Some(first_return) = remaining().filter_map(|call| calls[call].returned).min() else {
         return true;
     };
-    if failed.contains(&(done, value)) {
+    if dead_ends.contains(&(done, value)) {
         return false;
     }
-    let finished = open().any(|call| {
-        let after = match calls[call].op {
+    let can_complete = remaining().any(|call| {
+        let next_value = match calls[call].op {
             _ if calls[call].invoked > first_return => None,
             RegisterOp::Read(read) => (read == value).then_some(value),
             RegisterOp::Write(written) => Some(written),
             RegisterOp::Cas(from, to) => (from == value).then_some(to),
         };
-        after.is_some_and(|value| can_finish(calls, done | 1 << call, value, failed))
+        next_value.is_some_and(|value| can_finish(calls, done | 1 << call, value, dead_ends))
     });
-    if !finished {
-        failed.insert((done, value));
+    if !can_complete {
+        dead_ends.insert((done, value));
     }
-    finished
+    can_complete
 }
 
 /// Generates a variety of valid and invalid histories.
-fn histories() -> impl Iterator<Item = (u64, Clients, History)> {
-    (0..seeds()).flat_map(|seed| {
-        let clients = Clients {
+fn histories() -> impl Iterator<Item = (u64, ClientConfig, History)> {
+    (0..seed_count()).flat_map(|seed| {
+        let clients = ClientConfig {
             processes: 2 + seed % 4,
             operations: if seed % 20 == 0 {
                 40
@@ -87,13 +87,13 @@ fn histories() -> impl Iterator<Item = (u64, Clients, History)> {
                 4 + (seed % 11) as usize
             },
             values: 2 + (seed / 2 % 3) as i64,
-            unanswered: [0.0, 0.2, 0.5][(seed / 5 % 3) as usize],
+            unanswered_fraction: [0.0, 0.2, 0.5][(seed / 5 % 3) as usize],
             start_probability: [0.3, 0.6, 0.9][(seed / 7 % 3) as usize],
             reapply_probability: 0.0,
         };
         let valid = simulated::history(clients, 0, seed);
-        let invalid = simulated::misread(&valid, clients.values, seed);
-        let faulty_clients = Clients {
+        let invalid = simulated::corrupt_one_read(&valid, clients.values, seed);
+        let faulty_clients = ClientConfig {
             reapply_probability: 0.7,
             ..clients
         };
@@ -106,10 +106,10 @@ fn histories() -> impl Iterator<Item = (u64, Clients, History)> {
 }
 
 #[test]
-fn the_verdict_matches_an_independent_checker() {
+fn verdict_matches_brute_force() {
     let (mut valid, mut invalid) = (0, 0);
     for (seed, _, history) in histories() {
-        let calls = calls(&history);
+        let calls = calls_of(&history);
         if calls.iter().filter(|call| call.returned.is_none()).count() > 6 {
             continue;
         }
@@ -132,7 +132,7 @@ fn the_verdict_matches_an_independent_checker() {
 }
 
 #[test]
-fn a_history_of_an_atomic_register_is_linearizable() {
+fn atomic_register_history_is_linearizable() {
     for (seed, clients, _) in histories() {
         let history = simulated::history(clients, 7, seed);
         assert_eq!(check(&history).verdict(), Verdict::Valid, "seed {seed}");
@@ -141,20 +141,20 @@ fn a_history_of_an_atomic_register_is_linearizable() {
 
 /// A linearization is a proof that can be verified without the search.
 #[test]
-fn a_linearization_is_legal_and_respects_real_time() {
+fn linearization_is_legal_and_respects_real_time() {
     for (seed, _, history) in histories() {
-        let calls = calls(&history);
+        let calls = calls_of(&history);
         let problem = Problem::new(&calls);
-        let Outcome::Ordered(Some(steps)) = search(&problem, [NIL], 1_000_000) else {
+        let Outcome::Linearizable(Some(steps)) = search(&problem, [NIL], 1_000_000) else {
             continue;
         };
-        let order = problem.calls_of(&steps);
-        let mut places = vec![None; calls.len()];
+        let order = problem.call_indices(&steps);
+        let mut positions = vec![None; calls.len()];
         let mut state = NIL;
         let mut latest_invocation = 0;
-        for (place, &call) in order.iter().enumerate() {
+        for (position, &call) in order.iter().enumerate() {
             assert_eq!(
-                places[call].replace(place),
+                positions[call].replace(position),
                 None,
                 "seed {seed}: placed twice"
             );
@@ -169,9 +169,9 @@ fn a_linearization_is_legal_and_respects_real_time() {
                 "seed {seed}: placed after its return"
             );
         }
-        for (call, place) in calls.iter().zip(places) {
+        for (call, position) in calls.iter().zip(positions) {
             assert!(
-                place.is_some() || call.returned.is_none(),
+                position.is_some() || call.returned.is_none(),
                 "seed {seed}: left out"
             );
         }
@@ -180,41 +180,41 @@ fn a_linearization_is_legal_and_respects_real_time() {
 
 /// The two searches share their move generation, but not their memoization or traversal order.
 #[test]
-fn the_sweep_and_the_search_have_the_same_outcome() {
+fn sweep_agrees_with_depth_first_search() {
     for (seed, _, history) in histories() {
-        let problem = Problem::new(&calls(&history));
-        let searched = match search(&problem, [NIL], 1_000_000) {
-            Outcome::Ordered(_) => Outcome::Ordered(None),
+        let problem = Problem::new(&calls_of(&history));
+        let search_outcome = match search(&problem, [NIL], 1_000_000) {
+            Outcome::Linearizable(_) => Outcome::Linearizable(None),
             other => other,
         };
-        let swept = sweep(&problem, ReuseLimit::Once, 1_000_000);
-        assert_eq!(searched, swept, "seed {seed}");
+        let sweep_outcome = sweep(&problem, ReuseLimit::Once, 1_000_000);
+        assert_eq!(search_outcome, sweep_outcome, "seed {seed}");
     }
 }
 
 #[test]
-fn failing_a_relaxed_sweep_implies_failing_the_exact_sweep() {
+fn relaxed_sweep_has_no_false_rejections() {
     for (seed, _, history) in histories() {
-        let problem = Problem::new(&calls(&history));
-        let is_stuck = |reuse_limit| {
-            let swept = sweep(&problem, reuse_limit, 1_000_000);
-            matches!(swept, Outcome::Stuck(_))
+        let problem = Problem::new(&calls_of(&history));
+        let is_rejected = |reuse_limit| {
+            let sweep_outcome = sweep(&problem, reuse_limit, 1_000_000);
+            matches!(sweep_outcome, Outcome::NotLinearizable(_))
         };
         let reuse_limits = problem.optional_states().map(ReuseLimit::SharedFor);
-        if reuse_limits.chain([ReuseLimit::Unlimited]).any(is_stuck) {
-            assert!(is_stuck(ReuseLimit::Once), "seed {seed}");
+        if reuse_limits.chain([ReuseLimit::Unlimited]).any(is_rejected) {
+            assert!(is_rejected(ReuseLimit::Once), "seed {seed}");
         }
     }
 }
 
 /// The window in an explanation must prove the violation by itself.
 #[test]
-fn the_window_is_not_linearizable_from_any_state() {
+fn window_is_invalid_from_every_initial_state() {
     let mut windows_checked = 0;
     for (seed, clients, history) in histories() {
-        let calls = calls(&history);
+        let calls = calls_of(&history);
         let problem = Problem::new(&calls);
-        let Outcome::Stuck(frontier) = search(&problem, [NIL], 1_000_000) else {
+        let Outcome::NotLinearizable(frontier) = search(&problem, [NIL], 1_000_000) else {
             continue;
         };
         let stuck = problem.required[frontier.layer as usize].call;
@@ -225,32 +225,31 @@ fn the_window_is_not_linearizable_from_any_state() {
             continue;
         }
         assert!(window.calls.contains(&stuck), "seed {seed}");
-        // Prepend a write, which the loop below sets to each possible value and to one unused
-        // value.
+        // Prepend a write. The loop below tries each possible value for it, plus one unused value.
         let mut window_calls = vec![Call {
             op: RegisterOp::Write(NIL),
             invoked: 0,
             returned: Some(1),
         }];
-        let shifted = |call: usize| Call {
+        let shift_call = |call: usize| Call {
             invoked: calls[call].invoked + 2,
             ..calls[call]
         };
         window_calls.extend(window.calls.iter().map(|&call| Call {
-            returned: calls[call].returned.map(|at| at + 2),
-            ..shifted(call)
+            returned: calls[call].returned.map(|time| time + 2),
+            ..shift_call(call)
         }));
         let indeterminate = window.indeterminate.iter();
         window_calls.extend(indeterminate.map(|&call| Call {
             returned: None,
-            ..shifted(call)
+            ..shift_call(call)
         }));
-        let states = if window.from_start {
+        let max_state = if window.from_start {
             0
         } else {
             clients.values as Symbol + 1
         };
-        for state in 0..=states {
+        for state in 0..=max_state {
             window_calls[0].op = RegisterOp::Write(state);
             assert!(
                 !is_linearizable(&window_calls),
@@ -263,16 +262,16 @@ fn the_window_is_not_linearizable_from_any_state() {
 }
 
 #[test]
-fn a_small_budget_gives_unknown_but_never_a_wrong_verdict() {
-    let mut undecided = 0;
+fn small_budget_never_gives_wrong_verdict() {
+    let mut undecided_count = 0;
     for (seed, _, history) in histories() {
         let verdict = check(&history).verdict();
-        let limited = check_within(&history, 3, &Default::default()).verdict();
+        let limited_verdict = check_with_budget(&history, 3, &Default::default()).verdict();
         assert!(
-            limited == verdict || limited == Verdict::Unknown,
+            limited_verdict == verdict || limited_verdict == Verdict::Unknown,
             "seed {seed}"
         );
-        undecided += u32::from(limited == Verdict::Unknown);
+        undecided_count += u32::from(limited_verdict == Verdict::Unknown);
     }
-    assert!(undecided > 0, "the budget was never too small");
+    assert!(undecided_count > 0, "the budget was never too small");
 }

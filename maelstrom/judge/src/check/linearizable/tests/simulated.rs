@@ -13,29 +13,29 @@ use crate::history::{History, Kind, Operation, Process};
 
 /// The parameters of the simulated clients.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Clients {
+pub(super) struct ClientConfig {
     /// The number of concurrent clients.
     pub processes: u64,
     /// The total number of operations.
     pub operations: usize,
     /// Values are sampled from `0..values`.
     pub values: i64,
-    /// The fraction of operations that are never answered. Half of them take effect, some much
-    /// later.
-    pub unanswered: f64,
-    /// The probability that a late operation takes effect again, which is a fault.
+    /// The fraction of operations that are never answered. Half of these operations take effect,
+    /// some of them long after the client has timed out.
+    pub unanswered_fraction: f64,
+    /// The probability that a timed-out operation takes effect a second time. This simulates a bug.
     pub reapply_probability: f64,
     /// The probability that the next step starts an operation instead of advancing a pending one.
     pub start_probability: f64,
 }
 
-impl Default for Clients {
-    fn default() -> Clients {
-        Clients {
+impl Default for ClientConfig {
+    fn default() -> ClientConfig {
+        ClientConfig {
             processes: 3,
             operations: 12,
             values: 3,
-            unanswered: 0.1,
+            unanswered_fraction: 0.1,
             reapply_probability: 0.0,
             start_probability: 0.5,
         }
@@ -43,7 +43,7 @@ impl Default for Clients {
 }
 
 /// An operation in progress.
-struct Pending {
+struct PendingOp {
     process: u64,
     f: &'static str,
     argument: Value,
@@ -51,8 +51,8 @@ struct Pending {
 }
 
 enum Stage {
-    /// The operation will take effect. `answered` is whether the client will get a reply.
-    Waiting { answered: bool },
+    /// The operation will take effect. `will_reply` indicates whether the client will get a reply.
+    Waiting { will_reply: bool },
     /// The operation has taken effect or failed, and the reply is in flight.
     Done(Kind, Value),
     /// The operation will never take effect or be answered.
@@ -62,60 +62,66 @@ enum Stage {
 }
 
 /// Simulates `clients` on one register, and returns a history for `key`.
-pub(super) fn history(clients: Clients, key: i64, seed: u64) -> History {
-    let mut run = Run {
+pub(super) fn history(clients: ClientConfig, key: i64, seed: u64) -> History {
+    let mut simulation = Simulation {
         rng: ChaCha8Rng::seed_from_u64(seed),
         key,
         register: Value::Nil,
         operations: Vec::new(),
-        idle: (0..clients.processes).collect(),
+        idle_processes: (0..clients.processes).collect(),
         next_process: clients.processes,
         reapply_probability: clients.reapply_probability,
     };
-    let mut pending: Vec<Pending> = Vec::new();
+    let mut pending: Vec<PendingOp> = Vec::new();
     let mut started = 0;
     loop {
-        let may_begin = started < clients.operations && !run.idle.is_empty();
-        if may_begin && (pending.is_empty() || run.rng.random_bool(clients.start_probability)) {
-            pending.push(run.invoke(clients));
+        let can_start = started < clients.operations && !simulation.idle_processes.is_empty();
+        if can_start
+            && (pending.is_empty() || simulation.rng.random_bool(clients.start_probability))
+        {
+            pending.push(simulation.invoke(clients));
             started += 1;
         } else if pending.is_empty() {
-            return History::new(run.operations);
+            return History::new(simulation.operations);
         } else {
-            let chosen = run.rng.random_range(0..pending.len());
-            let next = run.advance(pending.swap_remove(chosen));
+            let chosen_index = simulation.rng.random_range(0..pending.len());
+            let next = simulation.advance(pending.swap_remove(chosen_index));
             pending.extend(next);
         }
     }
 }
 
-struct Run {
+struct Simulation {
     rng: ChaCha8Rng,
     key: i64,
     register: Value,
     operations: Vec<Operation>,
-    idle: Vec<u64>,
+    idle_processes: Vec<u64>,
     next_process: u64,
     reapply_probability: f64,
 }
 
-impl Run {
-    fn invoke(&mut self, clients: Clients) -> Pending {
-        let process = self.idle.remove(self.rng.random_range(0..self.idle.len()));
+impl Simulation {
+    fn invoke(&mut self, clients: ClientConfig) -> PendingOp {
+        let process = self
+            .idle_processes
+            .remove(self.rng.random_range(0..self.idle_processes.len()));
         let mut value = || Value::from(self.rng.random_range(0..clients.values));
         let (f, argument) = match (value(), value()) {
             (from, to) if self.rng.random_bool(0.3) => ("cas", Value::vector([from, to])),
             (to, _) if self.rng.random_bool(0.3) => ("write", to),
             _ => ("read", Value::Nil),
         };
-        let stage = match self.rng.random_bool(clients.unanswered) {
-            true if self.rng.random_bool(0.5) => Stage::Lost,
-            unanswered => Stage::Waiting {
-                answered: !unanswered,
-            },
+        let is_unanswered = self.rng.random_bool(clients.unanswered_fraction);
+        let stage = if is_unanswered && self.rng.random_bool(0.5) {
+            Stage::Lost
+        } else {
+            Stage::Waiting {
+                will_reply: !is_unanswered,
+            }
         };
         self.record(process, Kind::Invoke, f, argument.clone());
-        Pending {
+        PendingOp {
             process,
             f,
             argument,
@@ -124,42 +130,42 @@ impl Run {
     }
 
     /// Advances an operation by one stage. Returns `None` once the operation is finished.
-    fn advance(&mut self, op: Pending) -> Option<Pending> {
-        let Pending {
+    fn advance(&mut self, op: PendingOp) -> Option<PendingOp> {
+        let PendingOp {
             process,
             f,
             argument,
             stage,
         } = op;
         let stage = match stage {
-            Stage::Waiting { answered: true } => {
-                let (kind, value) = self.take_effect(f, &argument);
+            Stage::Waiting { will_reply: true } => {
+                let (kind, value) = self.apply(f, &argument);
                 Stage::Done(kind, value)
             }
-            Stage::Waiting { answered: false } => {
-                self.give_up(process, f, argument.clone());
+            Stage::Waiting { will_reply: false } => {
+                self.record_timeout(process, f, argument.clone());
                 Stage::Late
             }
             Stage::Done(kind, value) => {
                 self.record(process, kind, f, value);
-                self.idle.push(process);
+                self.idle_processes.push(process);
                 return None;
             }
             Stage::Lost => {
-                self.give_up(process, f, argument);
+                self.record_timeout(process, f, argument);
                 return None;
             }
             // Usually keep waiting, so that some operations take effect much later.
             Stage::Late if self.rng.random_bool(0.8) => Stage::Late,
             Stage::Late => {
-                self.take_effect(f, &argument);
+                self.apply(f, &argument);
                 if !self.rng.random_bool(self.reapply_probability) {
                     return None;
                 }
                 Stage::Late
             }
         };
-        Some(Pending {
+        Some(PendingOp {
             process,
             f,
             argument,
@@ -167,7 +173,7 @@ impl Run {
         })
     }
 
-    fn take_effect(&mut self, f: &str, argument: &Value) -> (Kind, Value) {
+    fn apply(&mut self, f: &str, argument: &Value) -> (Kind, Value) {
         match (f, argument.as_seq()) {
             ("read", _) => return (Kind::Ok, self.register.clone()),
             ("cas", Some([from, to])) if *from == self.register => self.register = to.clone(),
@@ -178,9 +184,9 @@ impl Run {
     }
 
     /// Records a timeout. The client continues as a new process.
-    fn give_up(&mut self, process: u64, f: &'static str, argument: Value) {
+    fn record_timeout(&mut self, process: u64, f: &'static str, argument: Value) {
         self.record(process, Kind::Info, f, argument);
-        self.idle.push(self.next_process);
+        self.idle_processes.push(self.next_process);
         self.next_process += 1;
     }
 
@@ -201,19 +207,19 @@ impl Run {
 
 /// Returns a copy of the history in which a random read returns a random value below `values`.
 /// Returns `None` if the history has no successful read.
-pub(super) fn misread(history: &History, values: i64, seed: u64) -> Option<History> {
+pub(super) fn corrupt_one_read(history: &History, values: i64, seed: u64) -> Option<History> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let reads: Vec<usize> = history
         .iter()
         .filter(|op| op.kind == Kind::Ok && op.f == "read")
         .map(|op| op.index)
         .collect();
-    let chosen = *reads.get(rng.random_range(0..reads.len().max(1)))?;
-    let invalid = Value::from(rng.random_range(0..values));
+    let chosen_index = *reads.get(rng.random_range(0..reads.len().max(1)))?;
+    let random_value = Value::from(rng.random_range(0..values));
     let mutated = history.iter().cloned().map(|mut op| {
-        if op.index == chosen {
+        if op.index == chosen_index {
             let key = op.value.as_seq().and_then(|pair| pair.first().cloned());
-            op.value = Value::vector([key.unwrap_or_default(), invalid.clone()]);
+            op.value = Value::vector([key.unwrap_or_default(), random_value.clone()]);
         }
         op
     });

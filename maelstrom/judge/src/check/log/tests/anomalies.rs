@@ -9,8 +9,11 @@ fn assert_invalid(expected: &str, text: &str) {
     assert_eq!(analysis.verdict(), Verdict::Invalid);
     let has_proof = |finding: &Finding| !finding.operations.is_empty();
     let findings = analysis.findings();
-    let is_empty = expected.contains("empty-transaction-graph");
-    assert!(is_empty || findings.iter().all(has_proof), "{findings:?}");
+    let is_graph_empty = expected.contains("empty-transaction-graph");
+    assert!(
+        is_graph_empty || findings.iter().all(has_proof),
+        "{findings:?}"
+    );
     assert!(!findings.is_empty());
 }
 
@@ -20,7 +23,7 @@ fn assert_valid(text: &str) {
 }
 
 #[test]
-fn a_message_has_one_offset() {
+fn message_at_two_offsets_is_invalid() {
     assert_invalid(
         "duplicate",
         r#"0 ok send [[:send "x" [1 7]]]
@@ -33,7 +36,7 @@ fn a_message_has_one_offset() {
 }
 
 #[test]
-fn an_offset_has_one_message() {
+fn two_messages_at_one_offset_are_invalid() {
     assert_invalid(
         "inconsistent-offsets",
         r#"0 ok send [[:send "x" [0 7]]]
@@ -50,7 +53,7 @@ fn an_offset_has_one_message() {
 }
 
 #[test]
-fn a_message_whose_send_failed_must_not_be_polled() {
+fn aborted_read_is_invalid() {
     assert_invalid(
         "G1a",
         r#"0 fail send [[:send "x" 7]]
@@ -63,7 +66,7 @@ fn a_message_whose_send_failed_must_not_be_polled() {
 }
 
 #[test]
-fn a_transaction_must_not_poll_its_own_message() {
+fn transaction_must_not_poll_its_own_message() {
     assert_invalid(
         "precommitted-read",
         r#"0 ok txn [[:send "x" [0 7]] [:poll {"x" [[0 7]]}]]
@@ -76,7 +79,7 @@ fn a_transaction_must_not_poll_its_own_message() {
 }
 
 #[test]
-fn an_unread_message_is_lost_if_a_later_message_was_read() {
+fn unread_message_is_lost_if_later_message_was_read() {
     assert_invalid(
         "lost-write unseen",
         r#"0 ok send [[:send "x" [0 7]]]
@@ -92,7 +95,7 @@ fn an_unread_message_is_lost_if_a_later_message_was_read() {
 }
 
 #[test]
-fn a_send_of_unknown_outcome_is_lost_only_if_it_took_effect() {
+fn indeterminate_send_is_lost_only_if_it_took_effect() {
     let poll = r#"1 ok poll [[:poll {"x" [[1 8]], "y" [[0 1]]}]]"#;
     assert_invalid(
         "lost-write",
@@ -110,38 +113,38 @@ fn a_send_of_unknown_outcome_is_lost_only_if_it_took_effect() {
 }
 
 #[test]
-fn a_process_must_not_skip_messages_between_polls() {
+fn skip_between_polls_is_invalid() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]
                    0 ok send [[:send "x" [2 9]]]
                    1 ok poll [[:poll {"x" [[0 7]]}]]"#;
-    let others = r#"2 ok poll [[:poll {"x" [[0 7] [1 8] [2 9]]}]]"#;
+    let full_poll = r#"2 ok poll [[:poll {"x" [[0 7] [1 8] [2 9]]}]]"#;
     assert_invalid(
         "poll-skip",
-        &format!("{sends}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]\n {others}"),
+        &format!("{sends}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]\n {full_poll}"),
     );
     assert_valid(&format!(
-        "{sends}\n 1 ok poll [[:poll {{\"x\" [[1 8] [2 9]]}}]]\n {others}"
+        "{sends}\n 1 ok poll [[:poll {{\"x\" [[1 8] [2 9]]}}]]\n {full_poll}"
     ));
 }
 
 #[test]
-fn a_process_must_not_poll_a_message_again() {
-    let start = r#"0 ok send [[:send "x" [0 7]]]
+fn process_must_not_poll_message_twice() {
+    let prefix = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]
                    1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#;
-    let again = |message| format!("{start}\n 1 ok poll [[:poll {{\"x\" [{message}]}}]]");
-    assert_invalid("nonmonotonic-poll", &again("[1 8]"));
-    assert_invalid("nonmonotonic-poll", &again("[0 7] [1 8]"));
-    assert_valid(&again(""));
-    assert_valid(&again("[1 8]").replace(
+    let poll_again = |message| format!("{prefix}\n 1 ok poll [[:poll {{\"x\" [{message}]}}]]");
+    assert_invalid("nonmonotonic-poll", &poll_again("[1 8]"));
+    assert_invalid("nonmonotonic-poll", &poll_again("[0 7] [1 8]"));
+    assert_valid(&poll_again(""));
+    assert_valid(&poll_again("[1 8]").replace(
         "1 ok poll [[:poll {\"x\" [[1 8]]",
         "2 ok poll [[:poll {\"x\" [[1 8]]",
     ));
 }
 
 #[test]
-fn a_poll_must_not_leave_out_messages() {
+fn skip_within_poll_is_invalid() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]
                    0 ok send [[:send "x" [2 9]]]
@@ -156,7 +159,7 @@ fn a_poll_must_not_leave_out_messages() {
 }
 
 #[test]
-fn a_poll_must_be_in_the_order_of_the_log() {
+fn poll_must_follow_log_order() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]"#;
     let poll = |messages| format!("{sends}\n 1 ok poll [[:poll {{\"x\" [{messages}]}}]]");
@@ -166,7 +169,7 @@ fn a_poll_must_be_in_the_order_of_the_log() {
 }
 
 #[test]
-fn a_process_must_send_in_the_order_of_the_log() {
+fn process_must_send_in_log_order() {
     let poll = r#"1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#;
     let sends = |second| {
         format!("0 ok send [[:send \"x\" [1 8]]]\n {second} ok send [[:send \"x\" [0 7]]]\n {poll}")
@@ -176,7 +179,7 @@ fn a_process_must_send_in_the_order_of_the_log() {
 }
 
 #[test]
-fn a_transaction_must_send_in_the_order_of_the_log() {
+fn transaction_must_send_in_log_order() {
     let poll = r#"1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#;
     let txn = |sends| format!("0 ok txn [{sends}]\n {poll}");
     assert_invalid(
@@ -187,7 +190,7 @@ fn a_transaction_must_send_in_the_order_of_the_log() {
 }
 
 #[test]
-fn sends_interleaved_with_a_transaction_are_reported_but_allowed() {
+fn interleaved_sends_are_reported_but_valid() {
     let history = r#"0 ok txn [[:send "x" [0 7]] [:send "x" [2 9]]]
                      1 ok send [[:send "x" [1 8]]]
                      2 ok poll [[:poll {"x" [[0 7] [1 8] [2 9]]}]]"#;
@@ -202,7 +205,7 @@ fn sends_interleaved_with_a_transaction_are_reported_but_allowed() {
 }
 
 #[test]
-fn a_message_must_not_be_polled_before_its_send_begins() {
+fn poll_before_send_is_invalid() {
     assert_invalid(
         "G1c-realtime strong-PL-2-cycle-exists",
         r#"1 ok poll [[:poll {"x" [[0 7]]}]]
@@ -221,7 +224,7 @@ fn a_message_must_not_be_polled_before_its_send_begins() {
 }
 
 #[test]
-fn a_real_time_cycle_through_a_transaction_is_detected() {
+fn real_time_cycle_through_transaction_is_detected() {
     // Process 1 polls the message of process 0, and then sends a message that process 2 polls. But
     // process 2 completes before process 0 begins.
     let history = |polls_first| {
@@ -247,17 +250,17 @@ fn a_real_time_cycle_through_a_transaction_is_detected() {
 
 #[test]
 fn transactions_must_not_poll_from_each_other() {
-    let invoked = "0 invoke txn []\n 1 invoke txn []\n";
+    let invocations = "0 invoke txn []\n 1 invoke txn []\n";
     assert_invalid(
         "G1c PL-2-cycle-exists",
         &format!(
-            r#"{invoked}
+            r#"{invocations}
                0 ok txn [[:send "x" [0 7]] [:poll {{"y" [[0 1]]}}]]
                1 ok txn [[:send "y" [0 1]] [:poll {{"x" [[0 7]]}}]]"#
         ),
     );
     assert_valid(&format!(
-        r#"{invoked}
+        r#"{invocations}
            0 ok txn [[:send "x" [0 7]] [:poll {{}}]]
            1 ok txn [[:send "y" [0 1]] [:poll {{"x" [[0 7]]}}]]
            2 ok poll [[:poll {{"y" [[0 1]]}}]]"#
@@ -274,7 +277,7 @@ fn transactions_may_send_to_two_keys_in_opposite_orders() {
 }
 
 #[test]
-fn a_run_without_dependencies_is_invalid() {
+fn history_without_dependencies_is_invalid() {
     assert_invalid(
         "empty-transaction-graph",
         r#"0 fail send [[:send "x" 7]]
@@ -289,7 +292,7 @@ fn a_run_without_dependencies_is_invalid() {
 }
 
 #[test]
-fn an_acknowledged_message_must_be_polled_by_the_end() {
+fn acked_message_must_eventually_be_polled() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
     assert_invalid("unseen", &format!("{send}\n 1 ok poll [[:poll {{}}]]"));
     assert_invalid(
@@ -301,7 +304,7 @@ fn an_acknowledged_message_must_be_polled_by_the_end() {
 }
 
 /// Returns the errors of a history in which every assignment seeks to the beginning.
-fn errors_of_readers(text: &str) -> Vec<&'static str> {
+fn errors_with_seeking(text: &str) -> Vec<&'static str> {
     let entries = super::history(text);
     let entries = entries.iter().cloned().map(|mut operation| {
         if operation.f == "assign" {
@@ -314,20 +317,21 @@ fn errors_of_readers(text: &str) -> Vec<&'static str> {
 }
 
 #[test]
-fn client_that_reads_from_the_beginning_must_get_every_acknowledged_message() {
-    let seen = r#"0 ok send [[:send "x" [0 7]]]
+fn final_reader_must_receive_every_acked_message() {
+    let send_and_poll = r#"0 ok send [[:send "x" [0 7]]]
                   1 ok assign ["x"]
                   1 ok poll [[:poll {"x" [[0 7]]}]]"#;
-    let assigned = r#"2 ok assign ["x"]"#;
-    let empty = "\n2 ok poll [[:poll {}]]";
-    let errors = |polls: &str| errors_of_readers(&format!("{seen}\n{assigned}{polls}"));
-    assert_eq!(errors(&empty.repeat(3)), ["unreached"]);
+    let assignment = r#"2 ok assign ["x"]"#;
+    let empty_poll = "\n2 ok poll [[:poll {}]]";
+    let errors =
+        |polls: &str| errors_with_seeking(&format!("{send_and_poll}\n{assignment}{polls}"));
+    assert_eq!(errors(&empty_poll.repeat(3)), ["unreached"]);
     // After only two empty polls, the message may still arrive.
-    assert!(errors(&empty.repeat(2)).is_empty());
-    let late = "\n2 ok poll [[:poll {\"x\" [[0 7]]}]]";
-    assert!(errors(&[&empty.repeat(3), late].concat()).is_empty());
-    assert!(errors(&[late, &empty.repeat(3)].concat()).is_empty());
+    assert!(errors(&empty_poll.repeat(2)).is_empty());
+    let nonempty_poll = "\n2 ok poll [[:poll {\"x\" [[0 7]]}]]";
+    assert!(errors(&[&empty_poll.repeat(3), nonempty_poll].concat()).is_empty());
+    assert!(errors(&[nonempty_poll, &empty_poll.repeat(3)].concat()).is_empty());
     // The reader does not have to receive a message that was sent after it started.
-    let before = format!("{assigned}\n{seen}{}", empty.repeat(3));
-    assert!(errors_of_readers(&before).is_empty());
+    let assigned_before_send = format!("{assignment}\n{send_and_poll}{}", empty_poll.repeat(3));
+    assert!(errors_with_seeking(&assigned_before_send).is_empty());
 }

@@ -9,7 +9,7 @@ use crate::edn::Value;
 
 /// Returns a history with three messages, followed by `rest`. Process 1 has polled the first
 /// message, and process 2 has polled all three.
-fn after_the_first_poll(rest: &str) -> String {
+fn after_first_poll(rest: &str) -> String {
     format!(
         r#"0 ok send [[:send "x" [0 7]]]
            0 ok send [[:send "x" [1 8]]]
@@ -23,28 +23,28 @@ fn after_the_first_poll(rest: &str) -> String {
 
 #[test]
 fn gaps_between_offsets_are_not_skips() {
-    let history = after_the_first_poll(r#"1 ok poll [[:poll {"x" [[1 8]]}]]"#)
+    let history = after_first_poll(r#"1 ok poll [[:poll {"x" [[1 8]]}]]"#)
         .replace("[1 8]", "[1700000000001 8]")
         .replace("[2 9]", "[1800000000000 9]");
     assert_eq!(errors(&history), "");
 }
 
 #[test]
-fn an_assignment_keeps_the_positions_of_keys_that_stay_assigned() {
-    let assigned = |kind: &str, keys: &str| {
-        errors(&after_the_first_poll(&format!(
+fn reassigned_key_keeps_its_poll_position() {
+    let errors_after_assign = |kind: &str, keys: &str| {
+        errors(&after_first_poll(&format!(
             "1 {kind} assign {keys}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]"
         )))
     };
-    assert_eq!(assigned("ok", r#"["y" "x"]"#), "poll-skip");
-    assert_eq!(assigned("ok", r#"["y"]"#), "");
-    assert_eq!(assigned("info", r#"["y"]"#), "");
-    assert_eq!(assigned("fail", r#"["y"]"#), "poll-skip");
+    assert_eq!(errors_after_assign("ok", r#"["y" "x"]"#), "poll-skip");
+    assert_eq!(errors_after_assign("ok", r#"["y"]"#), "");
+    assert_eq!(errors_after_assign("info", r#"["y"]"#), "");
+    assert_eq!(errors_after_assign("fail", r#"["y"]"#), "poll-skip");
 }
 
 #[test]
-fn an_assignment_keeps_the_positions_of_sends_as_well() {
-    let sends = |keys: &str| {
+fn reassigned_key_keeps_its_send_position() {
+    let errors_after_assign = |keys: &str| {
         errors(&format!(
             r#"0 ok send [[:send "x" [1 8]]]
                0 ok assign {keys}
@@ -52,15 +52,15 @@ fn an_assignment_keeps_the_positions_of_sends_as_well() {
                1 ok poll [[:poll {{"x" [[0 7] [1 8]]}}]]"#
         ))
     };
-    assert_eq!(sends(r#"["x"]"#), "nonmonotonic-send");
-    assert_eq!(sends(r#"["y"]"#), "");
+    assert_eq!(errors_after_assign(r#"["x"]"#), "nonmonotonic-send");
+    assert_eq!(errors_after_assign(r#"["y"]"#), "");
 }
 
 #[test]
-fn a_failed_poll_keeps_the_position_and_an_empty_list_resets_it() {
+fn position_is_reset_by_empty_list_but_not_by_failed_poll() {
     let errors_after = |poll: &str| {
         let rest = format!("1 {poll}\n 1 ok poll [[:poll {{\"x\" [[2 9]]}}]]");
-        errors(&after_the_first_poll(&rest))
+        errors(&after_first_poll(&rest))
     };
     assert_eq!(errors_after("fail poll [[:poll]]"), "poll-skip");
     assert_eq!(errors_after("ok poll [[:poll {}]]"), "poll-skip");
@@ -69,24 +69,24 @@ fn a_failed_poll_keeps_the_position_and_an_empty_list_resets_it() {
 }
 
 #[test]
-fn a_new_process_may_start_polling_at_any_offset() {
+fn new_process_may_start_at_any_offset() {
     let rest = r#"1 info crash nil
                   6 ok poll [[:poll {"x" [[2 9]]}]]"#;
-    assert_eq!(errors(&after_the_first_poll(rest)), "");
+    assert_eq!(errors(&after_first_poll(rest)), "");
 }
 
 #[test]
-fn a_send_without_a_known_offset_proves_nothing_about_the_order() {
+fn send_with_unknown_offset_is_not_ordered() {
     let history = r#"0 ok send [[:send "x" [1 8]]]
                      0 info send [[:send "x" 7]]
                      1 ok poll [[:poll {"x" [[1 8]]}]]"#;
     assert_eq!(errors(history), "");
-    let polled = format!("{history}\n 2 ok poll [[:poll {{\"x\" [[0 7] [1 8]]}}]]");
-    assert_eq!(errors(&polled), "nonmonotonic-send");
+    let with_second_poll = format!("{history}\n 2 ok poll [[:poll {{\"x\" [[0 7] [1 8]]}}]]");
+    assert_eq!(errors(&with_second_poll), "nonmonotonic-send");
 }
 
 #[test]
-fn a_conflicting_offset_is_represented_by_the_same_message_as_in_maelstrom() {
+fn offset_conflict_is_resolved_as_in_maelstrom() {
     // Clojure's set #{3 4} starts with 4. So message 3 has no index, and polls of it are not
     // compared.
     let history = |message| {
@@ -109,7 +109,7 @@ fn a_conflicting_offset_is_represented_by_the_same_message_as_in_maelstrom() {
 }
 
 #[test]
-fn a_duplicate_makes_nothing_else_look_lost() {
+fn duplicate_does_not_cause_false_lost_write() {
     // Message 7 is at offsets 0 and 2, and message 8 is at offset 1. A read of message 7 therefore
     // does not prove that the reader moved past message 8.
     let history = r#"0 info txn [[:send "x" [1 8]] [:send "y" [0 1]]]
@@ -119,7 +119,7 @@ fn a_duplicate_makes_nothing_else_look_lost() {
 }
 
 #[test]
-fn an_uncheckable_history_is_unknown_with_a_reason() {
+fn uncheckable_history_is_reported_as_unknown() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
     let cases = [
         (
@@ -152,9 +152,10 @@ fn an_uncheckable_history_is_unknown_with_a_reason() {
 }
 
 #[test]
-fn log_is_still_checked_where_only_maelstroms_checker_crashes() {
+fn log_is_checked_even_if_maelstrom_would_crash() {
     let send = r#"0 ok send [[:send "x" [0 7]]]"#;
-    for (polled, is_valid, start) in [("[0 7]", true, "the poll in"), ("", false, "unseen")] {
+    for (polled, is_valid, expected_text) in [("[0 7]", true, "the poll in"), ("", false, "unseen")]
+    {
         let poll = format!(r#"1 ok poll [[:poll {{"x" [{polled}] "y" []}}]]"#);
         let analysis = analysis(&format!("{send}\n {poll}"));
         assert_eq!(analysis.verdict(), Verdict::Unknown);
@@ -163,12 +164,12 @@ fn log_is_still_checked_where_only_maelstroms_checker_crashes() {
             Some(&is_valid.into())
         );
         let explanation = analysis.explanation().unwrap();
-        assert!(explanation.contains(start), "{explanation}");
+        assert!(explanation.contains(expected_text), "{explanation}");
     }
 }
 
 #[test]
-fn reversed_pairs_are_named_only_if_they_match_the_sends() {
+fn reversed_pairs_hint_requires_matching_sends() {
     let sends = r#"0 ok send [[:send "x" [0 7]]]
                    0 ok send [[:send "x" [1 8]]]"#;
     for (pairs, is_reversed) in [
@@ -189,7 +190,7 @@ fn reversed_pairs_are_named_only_if_they_match_the_sends() {
 }
 
 #[test]
-fn an_empty_list_is_valid_if_the_key_is_read_later() {
+fn empty_list_is_valid_if_key_is_read_later() {
     let history = r#"1 ok poll [[:poll {"x" []}]]
                      0 ok send [[:send "x" [0 7]]]
                      1 ok poll [[:poll {"x" [[0 7]]}]]"#;
@@ -197,14 +198,14 @@ fn an_empty_list_is_valid_if_the_key_is_read_later() {
 }
 
 #[test]
-fn a_send_without_a_completion_may_take_effect() {
+fn incomplete_send_may_take_effect() {
     let history = r#"0 invoke send [[:send "x" 7]]
                      1 ok poll [[:poll {"x" [[0 7]]}]]"#;
     assert_eq!(errors(history), "");
 }
 
 #[test]
-fn lag_is_the_time_from_an_acknowledgement_to_the_poll_that_missed_it() {
+fn lag_is_measured_from_ack_to_poll_start() {
     // The second message is acknowledged at 3 s, and the poll that misses it begins at 8 s.
     let history = r#"0 ok send [[:send "x" [0 7]]]
                      0 ok send [[:send "x" [1000000000000 8]]]
@@ -225,7 +226,7 @@ fn lag_is_the_time_from_an_acknowledgement_to_the_poll_that_missed_it() {
 }
 
 #[test]
-fn without_an_assignment_there_is_no_lag() {
+fn lag_is_undefined_without_assignment() {
     let history = "0 info send [[:send \"x\" 7]]\n 1 ok poll [[:poll {}]]\n 1 ok poll [[:poll {}]]";
     let analysis = analysis(history);
     assert_eq!(analysis.worst_lag(), None);

@@ -1,4 +1,4 @@
-//! Tests of the log checker on small example histories, and their shared helpers.
+//! Helpers for the log checker's tests, which run on small example histories.
 
 mod anomalies;
 mod boundaries;
@@ -17,7 +17,7 @@ use crate::history::{History, Kind, Operation, Process};
 /// at *n* seconds.
 pub(super) fn history(text: &str) -> History {
     let mut history = History::default();
-    let mut open = Vec::new();
+    let mut pending = Vec::new();
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let fields: Vec<&str> = line.splitn(4, ' ').collect();
         let [process, kind, f, value] = fields[..] else {
@@ -36,15 +36,15 @@ pub(super) fn history(text: &str) -> History {
             extra: Vec::new(),
         };
         if operation.kind == Kind::Invoke {
-            open.push(operation.process);
-        } else if !open.contains(&operation.process) {
+            pending.push(operation.process);
+        } else if !pending.contains(&operation.process) {
             let invocation = Operation {
                 kind: Kind::Invoke,
                 ..operation.clone()
             };
             append(&mut history, invocation);
         } else {
-            open.retain(|process| *process != operation.process);
+            pending.retain(|process| *process != operation.process);
         }
         append(&mut history, operation);
     }
@@ -72,10 +72,10 @@ pub(super) fn analysis(text: &str) -> LogAnalysis {
     );
     for error in analysis.errors().keys() {
         assert!(results.get(error.name()).is_some(), "{results}");
-        let explained = explanation
+        let is_explained = explanation
             .iter()
             .any(|text| text.contains(&format!("{} (", error.name())));
-        assert_eq!(explained, error.invalidates(), "{explanation:?}");
+        assert_eq!(is_explained, error.invalidates(), "{explanation:?}");
     }
     analysis
 }

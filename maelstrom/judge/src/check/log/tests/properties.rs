@@ -1,4 +1,4 @@
-//! Property tests on random histories of a log that is correct or has a single fault.
+//! Property tests on random histories. The simulated log is either correct or has a single bug.
 
 use proptest::prelude::*;
 
@@ -30,22 +30,22 @@ fn actions() -> impl Strategy<Value = Vec<Action>> {
     prop::collection::vec(action, 1..40)
 }
 
-/// Returns the history of running the actions sequentially on logs whose *n*th message is at offset
-/// `offset_of(n)`. Finally, process 9 polls everything. The logs are correct if `offset_of` is
-/// increasing.
+/// Runs the actions sequentially and returns the history. The *n*th message of each log is at
+/// offset `offset_of(n)`. At the end, process 9 polls all messages. The logs are correct if
+/// `offset_of` is increasing.
 fn simulate(actions: &[Action], offset_of: impl Fn(usize) -> usize) -> String {
     let mut lines = Vec::new();
-    let mut logs = [0usize; 2];
+    let mut log_lengths = [0usize; 2];
     let mut positions = [[0usize; 2]; 3];
-    let message = |at: usize| format!("[{} {}]", offset_of(at), at + 1);
+    let message = |position: usize| format!("[{} {}]", offset_of(position), position + 1);
     for action in actions {
         match *action {
             Action::Send { process, key } => {
-                let at = logs[key];
-                logs[key] += 1;
+                let position = log_lengths[key];
+                log_lengths[key] += 1;
                 lines.push(format!(
                     "{process} ok send [[:send \"k{key}\" {}]]",
-                    message(at)
+                    message(position)
                 ));
             }
             Action::Poll {
@@ -54,19 +54,19 @@ fn simulate(actions: &[Action], offset_of: impl Fn(usize) -> usize) -> String {
                 limit,
             } => {
                 let from = positions[process][key];
-                let to = logs[key].min(from + limit);
+                let to = log_lengths[key].min(from + limit);
                 positions[process][key] = to;
-                lines.push(poll(process, key, (from..to).map(&message)));
+                lines.push(format_poll(process, key, (from..to).map(&message)));
             }
         }
     }
-    for (key, &end) in logs.iter().enumerate() {
-        lines.push(poll(9, key, (0..end).map(&message)));
+    for (key, &end) in log_lengths.iter().enumerate() {
+        lines.push(format_poll(9, key, (0..end).map(&message)));
     }
     lines.join("\n")
 }
 
-fn poll(process: usize, key: usize, messages: impl Iterator<Item = String>) -> String {
+fn format_poll(process: usize, key: usize, messages: impl Iterator<Item = String>) -> String {
     let messages: Vec<String> = messages.collect();
     if messages.is_empty() {
         return format!("{process} ok poll [[:poll {{}}]]");
@@ -81,7 +81,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..crate::check::tests::deterministic() })]
 
     #[test]
-    fn a_correct_log_is_valid_wherever_its_offsets_are(actions in actions(), gap in 1usize..1 << 40) {
+    fn correct_log_with_sparse_offsets_is_valid(actions in actions(), gap in 1usize..1 << 40) {
         prop_assert_eq!(errors(&simulate(&actions, |n| n * gap + gap / 2)), "");
     }
 
@@ -89,26 +89,26 @@ proptest! {
     fn errors_do_not_depend_on_gaps_between_offsets(
         actions in actions(),
         gap in 1usize..1 << 40,
-        swapped in 0usize..8,
+        swap_index in 0usize..8,
     ) {
         // Swap two adjacent messages in each log.
-        let swap = |n: usize| if n == swapped { n + 1 } else if n == swapped + 1 { n - 1 } else { n };
-        let dense = errors(&simulate(&actions, swap));
-        let sparse = errors(&simulate(&actions, |n| swap(n) * gap));
-        prop_assert_eq!(dense, sparse);
+        let swap = |n: usize| if n == swap_index { n + 1 } else if n == swap_index + 1 { n - 1 } else { n };
+        let dense_errors = errors(&simulate(&actions, swap));
+        let sparse_errors = errors(&simulate(&actions, |n| swap(n) * gap));
+        prop_assert_eq!(dense_errors, sparse_errors);
     }
 
     #[test]
-    fn a_missing_send_is_always_detected(actions in actions(), dropped in any::<prop::sample::Index>()) {
+    fn missing_send_is_detected(actions in actions(), dropped_send in any::<prop::sample::Index>()) {
         // Drop one send, so that the polls return a message that was never sent.
         let text = simulate(&actions, |n| n);
         let lines: Vec<&str> = text.lines().collect();
         let sends: Vec<usize> =
-            (0..lines.len()).filter(|&at| lines[at].contains(":send")).collect();
+            (0..lines.len()).filter(|&position| lines[position].contains(":send")).collect();
         prop_assume!(!sends.is_empty());
-        let at = sends[dropped.index(sends.len())];
-        let without = [&lines[..at], &lines[at + 1..]].concat().join("\n");
-        let verdict = crate::check::Analysis::verdict(&super::analysis(&without));
+        let position = sends[dropped_send.index(sends.len())];
+        let without_send = [&lines[..position], &lines[position + 1..]].concat().join("\n");
+        let verdict = crate::check::Analysis::verdict(&super::analysis(&without_send));
         prop_assert_eq!(verdict, crate::check::Verdict::Unknown);
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::{Configuration, Frame, Search, Used};
+use super::{Configuration, Frame, Search, UsedCalls};
 use crate::check::object::Model;
 
-/// The number of steps through unanswered calls that cost as much budget as one configuration. Most
+/// This many model steps for unanswered calls are charged to the budget as one configuration. Most
 /// of these steps lead to known states.
 const STEPS_PER_CONFIGURATION: usize = 16;
 
@@ -14,20 +14,20 @@ const STEPS_PER_CONFIGURATION: usize = 16;
 pub(super) struct UnansweredPaths<S> {
     length: usize,
     /// The sequences of the current length.
-    latest: Vec<Configuration<S>>,
-    /// The sets of unanswered calls with which each state was reached.
-    reached: BTreeMap<Rc<S>, Vec<Used>>,
+    current_paths: Vec<Configuration<S>>,
+    /// For each state reached so far, the sets of unanswered calls that lead to it.
+    reached: BTreeMap<Rc<S>, Vec<UsedCalls>>,
 }
 
 impl<S: Clone + Ord> UnansweredPaths<S> {
     /// Starts an exploration with the empty sequence.
-    pub(super) fn from(at: &Configuration<S>) -> UnansweredPaths<S> {
-        let mut start = at.clone();
+    pub(super) fn starting_at(config: &Configuration<S>) -> UnansweredPaths<S> {
+        let mut start = config.clone();
         start.steps.clear();
         UnansweredPaths {
             length: 0,
-            latest: vec![start],
-            reached: BTreeMap::from([(at.state.clone(), vec![at.used.clone()])]),
+            current_paths: vec![start],
+            reached: BTreeMap::from([(config.state.clone(), vec![config.used.clone()])]),
         }
     }
 }
@@ -42,29 +42,39 @@ impl<M: Model> Search<'_, M> {
     ) -> bool {
         let paths = frame
             .paths
-            .get_or_insert_with(|| Box::new(UnansweredPaths::from(&frame.at)));
-        let previous_paths = std::mem::take(&mut paths.latest);
-        for at in &previous_paths {
+            .get_or_insert_with(|| Box::new(UnansweredPaths::starting_at(&frame.config)));
+        let previous_paths = std::mem::take(&mut paths.current_paths);
+        for config in &previous_paths {
             let candidate_calls = match paths.length {
                 0 => None,
-                _ => self.exceptions(at.layer, [&at.state, &frame.at.state]),
+                _ => self
+                    .calls_with_unusual_result(config.layer, [&config.state, &frame.config.state]),
             };
             let candidate_calls = match candidate_calls {
                 Some(calls) => calls,
-                None => at.used.candidates(self.layout, at.layer),
+                None => config.used.candidates(self.call_index, config.layer),
             };
             for call in candidate_calls {
-                let Some(used) = at.used.with(&self.layout.unanswered[call as usize]) else {
+                let Some(used) = config
+                    .used
+                    .with_call(&self.call_index.unanswered[call as usize])
+                else {
                     continue;
                 };
-                let position = self.layout.unanswered[call as usize].call;
+                let position = self.call_index.unanswered[call as usize].call;
                 let op = self.calls[position].op;
-                if self.open(at).any(|other| (self.equal)(self.op(other), op)) {
+                if self
+                    .unplaced_calls(config)
+                    .any(|other| (self.are_equal)(self.op(other), op))
+                {
                     continue;
                 }
-                for state in self.model.step(&at.state, op) {
-                    self.steps += 1;
-                    if self.steps.is_multiple_of(STEPS_PER_CONFIGURATION) {
+                for state in self.model.step(&config.state, op) {
+                    self.unanswered_steps += 1;
+                    if self
+                        .unanswered_steps
+                        .is_multiple_of(STEPS_PER_CONFIGURATION)
+                    {
                         self.visited += 1;
                         self.is_stopped = !should_continue(self.visited);
                         if self.is_stopped {
@@ -82,48 +92,52 @@ impl<M: Model> Search<'_, M> {
                         return false;
                     }
                     self.visited += 1;
-                    let mut to = at.clone();
-                    to.used = used.clone();
-                    to.state = Rc::new(state);
+                    let mut next_config = config.clone();
+                    next_config.used = used.clone();
+                    next_config.state = Rc::new(state);
                     paths
                         .reached
-                        .entry(to.state.clone())
+                        .entry(next_config.state.clone())
                         .or_default()
-                        .push(to.used.clone());
-                    to.steps.push(position);
-                    let (layer, placed) = (to.layer, to.placed.len());
-                    let next = self.place_reads(to);
+                        .push(next_config.used.clone());
+                    next_config.steps.push(position);
+                    let (layer, placed) = (next_config.layer, next_config.placed.len());
+                    let next = self.place_reads(next_config);
                     // If reads could be placed, the main search continues from this configuration.
                     if (next.layer, next.placed.len()) != (layer, placed) {
                         frame.moves.push(next);
                         continue;
                     }
-                    for mut after in self.moves(&next) {
-                        if !self.is_dead_end(&after) {
-                            after.steps.splice(..0, next.steps.iter().copied());
-                            frame.moves.push(after);
+                    for mut successor in self.moves(&next) {
+                        if !self.is_dead_end(&successor) {
+                            successor.steps.splice(..0, next.steps.iter().copied());
+                            frame.moves.push(successor);
                         }
                     }
-                    paths.latest.push(next);
+                    paths.current_paths.push(next);
                 }
             }
         }
         paths.length += 1;
-        !paths.latest.is_empty()
+        !paths.current_paths.is_empty()
     }
 
-    /// Returns the unanswered calls that have an unusual result in one of `states`, or `None` if
-    /// the cache cannot narrow down the calls.
-    fn exceptions(&mut self, layer: u32, states: [&Rc<M::State>; 2]) -> Option<Vec<u32>> {
-        let (model, layout, calls) = (self.model, self.layout, self.calls);
-        let count = layout.available(layer);
-        let mut all = Vec::new();
+    /// Returns the unanswered calls that have an unusual result (see `UsualEffects`) in one of
+    /// `states`, or `None` if that cache cannot narrow down the calls.
+    fn calls_with_unusual_result(
+        &mut self,
+        layer: u32,
+        states: [&Rc<M::State>; 2],
+    ) -> Option<Vec<u32>> {
+        let (model, call_index, calls) = (self.model, self.call_index, self.calls);
+        let count = call_index.available_count(layer);
+        let mut unusual_calls = Vec::new();
         for state in states {
             let step =
-                |call: u32| model.step(state, calls[layout.unanswered[call as usize].call].op);
-            all.extend(self.effects.exceptions(state, count, step)?);
+                |call: u32| model.step(state, calls[call_index.unanswered[call as usize].call].op);
+            unusual_calls.extend(self.effects.calls_with_unusual_result(state, count, step)?);
         }
-        all.sort_unstable();
-        Some(all)
+        unusual_calls.sort_unstable();
+        Some(unusual_calls)
     }
 }

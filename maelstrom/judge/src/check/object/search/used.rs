@@ -1,23 +1,23 @@
-//! The unanswered calls that have taken effect.
+//! Tracks which unanswered calls have taken effect in a configuration of the search.
 
 use std::rc::Rc;
 
-use crate::check::object::layout::{Layout, Unanswered};
+use crate::check::object::layout::{CallIndex, UnansweredCall};
 
 /// A count of used calls for each group of equal unanswered calls, sorted by group. Every
-/// configuration on the search stack holds one, so it is reference-counted and stores counts
-/// instead of individual calls.
+/// configuration on the search stack holds one of these values. To save memory, it is
+/// reference-counted and stores counts instead of individual calls.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Used(Rc<[(u32, u32)]>);
+pub(super) struct UsedCalls(Rc<[(u32, u32)]>);
 
-impl Used {
+impl UsedCalls {
     fn count(&self, group: u32) -> u32 {
-        let at = self.0.binary_search_by_key(&group, |(group, _)| *group);
-        at.map_or(0, |at| self.0[at].1)
+        let index = self.0.binary_search_by_key(&group, |(group, _)| *group);
+        index.map_or(0, |index| self.0[index].1)
     }
 
     /// Returns whether this set includes all calls of `other`.
-    pub fn includes(&self, other: &Used) -> bool {
+    pub fn includes(&self, other: &UsedCalls) -> bool {
         Rc::ptr_eq(&self.0, &other.0)
             || other
                 .0
@@ -26,22 +26,22 @@ impl Used {
     }
 
     /// Returns this set with `call` added, or `None` if `call` is not the next call of its group.
-    pub fn with(&self, call: &Unanswered) -> Option<Used> {
+    pub fn with_call(&self, call: &UnansweredCall) -> Option<UsedCalls> {
         (self.count(call.group) == call.rank).then(|| {
             let before = self.0.iter().filter(|(group, _)| *group < call.group);
             let after = self.0.iter().filter(|(group, _)| *group > call.group);
             let added = (call.group, call.rank + 1);
-            Used(before.chain([&added]).chain(after).copied().collect())
+            UsedCalls(before.chain([&added]).chain(after).copied().collect())
         })
     }
 
     /// Returns the next unused call of each group that is available at `layer`, in invocation
     /// order.
-    pub fn candidates(&self, layout: &Layout, layer: u32) -> Vec<u32> {
+    pub fn candidates(&self, call_index: &CallIndex, layer: u32) -> Vec<u32> {
         let mut calls: Vec<u32> = (0..)
-            .zip(&layout.groups)
+            .zip(&call_index.groups)
             .filter_map(|(group, calls)| calls.get(self.count(group) as usize).copied())
-            .filter(|call| *call < layout.available(layer))
+            .filter(|call| *call < call_index.available_count(layer))
             .collect();
         calls.sort_unstable();
         calls

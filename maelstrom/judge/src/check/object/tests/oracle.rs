@@ -8,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::*;
 
-const HISTORIES: u64 = 3000;
+const HISTORY_COUNT: u64 = 3000;
 
 /// A queue of small numbers. `Ok` enqueues an item. `Err` dequeues an item or finds the queue
 /// empty.
@@ -28,9 +28,9 @@ impl Model for Queue {
         let mut next = state.clone();
         match op {
             Ok(item) => next.push_back(*item),
-            Err(seen) => {
-                let taken = next.pop_front();
-                if seen.is_some_and(|seen| seen != taken) {
+            Err(response) => {
+                let dequeued = next.pop_front();
+                if response.is_some_and(|response| response != dequeued) {
                     return Vec::new();
                 }
             }
@@ -40,13 +40,14 @@ impl Model for Queue {
 
     fn may_explain(&self, unanswered: &QueueOp, op: &QueueOp) -> bool {
         match (unanswered, op) {
-            (Ok(item), Err(seen)) => seen.is_none_or(|seen| seen == Some(*item)),
+            (Ok(item), Err(response)) => response.is_none_or(|response| response == Some(*item)),
             (_, op) => op.is_err(),
         }
     }
 }
 
-/// A multiset. An unanswered removal may take any item, so it has several next states.
+/// A multiset. An unanswered removal may remove any item, so there are several possible next
+/// states.
 struct Bag;
 
 impl Model for Bag {
@@ -58,9 +59,9 @@ impl Model for Bag {
     }
 
     fn step(&self, state: &Vec<u8>, op: &QueueOp) -> Vec<Vec<u8>> {
-        let without = |place: usize| {
+        let without_index = |position: usize| {
             let mut next = state.clone();
-            next.remove(place);
+            next.remove(position);
             next
         };
         match op {
@@ -71,11 +72,11 @@ impl Model for Bag {
             }
             Err(Some(None)) => state.is_empty().then(Vec::new).into_iter().collect(),
             Err(Some(Some(item))) => {
-                let place = state.iter().position(|other| other == item);
-                place.map(without).into_iter().collect()
+                let position = state.iter().position(|other| other == item);
+                position.map(without_index).into_iter().collect()
             }
             Err(None) if state.is_empty() => vec![Vec::new()],
-            Err(None) => (0..state.len()).map(without).collect(),
+            Err(None) => (0..state.len()).map(without_index).collect(),
         }
     }
 }
@@ -90,14 +91,14 @@ fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::
         .any(|next| {
             let mut remaining = remaining.to_vec();
             let call = remaining.remove(next);
-            let mut after = model.step(state, &call.op).into_iter();
-            after.any(|state| is_linearizable(model, &state, &remaining))
+            let mut next_states = model.step(state, &call.op).into_iter();
+            next_states.any(|state| is_linearizable(model, &state, &remaining))
         })
 }
 
 /// Generates random calls on an object. Each call takes effect between its invocation and its
 /// return. Some calls are never answered, and some histories have one corrupted result.
-fn generate<M: Model<Op: Clone>>(
+fn generate_calls<M: Model<Op: Clone>>(
     model: &M,
     rng: &mut ChaCha8Rng,
     request: impl Fn(&mut ChaCha8Rng) -> M::Op,
@@ -105,14 +106,14 @@ fn generate<M: Model<Op: Clone>>(
     corrupt: impl Fn(&mut ChaCha8Rng, &M::Op) -> M::Op,
 ) -> Vec<Call<M::Op>> {
     let count = rng.random_range(2..8);
-    let mut moments: Vec<(u32, usize, u8)> = Vec::new();
+    let mut events: Vec<(u32, usize, u8)> = Vec::new();
     for call in 0..count {
-        let at = rng.random_range(0..30);
-        let effect = at + rng.random_range(0..12);
-        let end = effect + rng.random_range(0..12);
-        moments.extend([(at, call, 0), (effect, call, 1), (end, call, 2)]);
+        let start = rng.random_range(0..30);
+        let effect_time = start + rng.random_range(0..12);
+        let end = effect_time + rng.random_range(0..12);
+        events.extend([(start, call, 0), (effect_time, call, 1), (end, call, 2)]);
     }
-    moments.sort_unstable();
+    events.sort_unstable();
     let mut calls: Vec<_> = (0..count)
         .map(|_| Call {
             op: request(rng),
@@ -121,10 +122,10 @@ fn generate<M: Model<Op: Clone>>(
         })
         .collect();
     let mut state = model.initial();
-    for (moment, (_, call, event)) in moments.into_iter().enumerate() {
+    for (time, (_, call, event)) in events.into_iter().enumerate() {
         let is_lost = call % 4 == 3;
         match event {
-            0 => calls[call].invoked = moment,
+            0 => calls[call].invoked = time,
             1 if !is_lost || rng.random_bool(0.5) => {
                 let op = respond(&state, &calls[call].op);
                 let next = model.step(&state, &op);
@@ -133,7 +134,7 @@ fn generate<M: Model<Op: Clone>>(
                     calls[call].op = op;
                 }
             }
-            2 if !is_lost => calls[call].returned = Some(moment),
+            2 if !is_lost => calls[call].returned = Some(time),
             _ => {}
         }
     }
@@ -147,7 +148,7 @@ fn generate<M: Model<Op: Clone>>(
 }
 
 /// Compares the verdicts on one history, and returns whether the history is linearizable.
-fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
+fn assert_matches_brute_force<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
     model: &M,
     calls: &[Call<M::Op>],
 ) -> bool {
@@ -157,10 +158,10 @@ fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
     match judge(model, calls, &mut |visited| visited < 1_000_000) {
         Answer::Order(order) => {
             assert!(expected, "{calls:#?}");
-            let all = (0..calls.len()).filter(|&call| calls[call].returned.is_some());
-            assert!(all.into_iter().all(|call| order.contains(&call)));
+            let answered = (0..calls.len()).filter(|&call| calls[call].returned.is_some());
+            assert!(answered.into_iter().all(|call| order.contains(&call)));
             let mut states = vec![model.initial()];
-            for (place, &call) in order.iter().enumerate() {
+            for (position, &call) in order.iter().enumerate() {
                 let next = states
                     .iter()
                     .flat_map(|state| model.step(state, &calls[call].op));
@@ -169,7 +170,7 @@ fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
                     !states.is_empty(),
                     "{order:?} is not a linearization of {calls:#?}"
                 );
-                let later = order[place..]
+                let later = order[position..]
                     .iter()
                     .filter_map(|&later| calls[later].returned);
                 assert!(
@@ -180,23 +181,25 @@ fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
             }
         }
         Answer::Contradiction {
-            calls: needed,
+            calls: counterexample,
             stuck,
             ..
         } => {
             assert!(!expected, "{calls:#?}");
             assert_eq!(outcome, Outcome::Stuck(stuck));
-            assert!(needed.contains(&stuck));
-            let relaxed: Vec<_> = (0..calls.len())
+            assert!(counterexample.contains(&stuck));
+            let relaxed_calls: Vec<_> = (0..calls.len())
                 .map(|call| Call {
-                    returned: calls[call].returned.filter(|_| needed.contains(&call)),
+                    returned: calls[call]
+                        .returned
+                        .filter(|_| counterexample.contains(&call)),
                     ..calls[call].clone()
                 })
                 .collect();
-            let relaxed: Vec<_> = relaxed.iter().collect();
+            let relaxed_calls: Vec<_> = relaxed_calls.iter().collect();
             assert!(
-                !is_linearizable(model, &model.initial(), &relaxed),
-                "{needed:?} {calls:#?}"
+                !is_linearizable(model, &model.initial(), &relaxed_calls),
+                "{counterexample:?} {calls:#?}"
             );
         }
         Answer::Stopped { .. } => panic!("undecided: {calls:#?}"),
@@ -204,60 +207,63 @@ fn compare<M: Model<Op: PartialEq + Clone + Debug, State: Debug>>(
     expected
 }
 
-fn compare_queues<M: Model<Op = QueueOp, State: Debug>>(
+fn assert_queue_matches_brute_force<M: Model<Op = QueueOp, State: Debug>>(
     model: &M,
-    take: impl Fn(&M::State) -> Option<u8>,
+    peek: impl Fn(&M::State) -> Option<u8>,
 ) {
-    let mut valid = 0;
-    for seed in 0..HISTORIES {
+    let mut valid_count = 0;
+    for seed in 0..HISTORY_COUNT {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let request = |rng: &mut ChaCha8Rng| match rng.random_bool(0.5) {
-            true => Ok(rng.random_range(0..4)),
-            false => Err(None),
+        let request = |rng: &mut ChaCha8Rng| {
+            if rng.random_bool(0.5) {
+                Ok(rng.random_range(0..4))
+            } else {
+                Err(None)
+            }
         };
         let respond = |state: &M::State, op: &QueueOp| match op {
             Ok(item) => Ok(*item),
-            Err(_) => Err(Some(take(state))),
+            Err(_) => Err(Some(peek(state))),
         };
         let corrupt = |rng: &mut ChaCha8Rng, op: &QueueOp| match op {
             Ok(item) => Ok(*item),
             Err(_) => Err(Some(rng.random_bool(0.7).then(|| rng.random_range(0..4)))),
         };
-        let calls = generate(model, &mut rng, request, respond, corrupt);
-        valid += u64::from(compare(model, &calls));
+        let calls = generate_calls(model, &mut rng, request, respond, corrupt);
+        valid_count += u64::from(assert_matches_brute_force(model, &calls));
     }
     assert!(
-        (HISTORIES / 4..HISTORIES * 9 / 10).contains(&valid),
-        "{valid} are valid"
+        (HISTORY_COUNT / 4..HISTORY_COUNT * 9 / 10).contains(&valid_count),
+        "{valid_count} are valid"
     );
 }
 
 #[test]
-fn verdicts_on_queues_match_brute_force() {
-    compare_queues(&Queue, |state| state.front().copied());
+fn queue_verdicts_match_brute_force() {
+    assert_queue_matches_brute_force(&Queue, |state| state.front().copied());
 }
 
 #[test]
-fn verdicts_on_nondeterministic_objects_match_brute_force() {
-    compare_queues(&Bag, |state| state.first().copied());
+fn nondeterministic_model_verdicts_match_brute_force() {
+    assert_queue_matches_brute_force(&Bag, |state| state.first().copied());
 }
 
 #[test]
-fn verdicts_on_registers_match_brute_force() {
-    let mut valid = 0;
-    for seed in 0..HISTORIES {
+fn register_verdicts_match_brute_force() {
+    let mut valid_count = 0;
+    for seed in 0..HISTORY_COUNT {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let op = |rng: &mut ChaCha8Rng| (rng.random_bool(0.5), rng.random_range(0..4));
-        let respond = |state: &u32, &(writes, value): &(bool, u32)| {
-            (writes, if writes { value } else { *state })
+        let respond = |state: &u32, &(is_write, value): &(bool, u32)| {
+            (is_write, if is_write { value } else { *state })
         };
-        let calls = generate(&Register, &mut rng, op, respond, |rng, &(writes, _)| {
-            (writes, rng.random_range(0..4))
+        let calls = generate_calls(&Register, &mut rng, op, respond, |rng, &(is_write, _)| {
+            (is_write, rng.random_range(0..4))
         });
-        valid += u64::from(compare(&Register, &calls));
+        valid_count += u64::from(assert_matches_brute_force(&Register, &calls));
     }
     assert!(
-        (HISTORIES / 4..HISTORIES * 9 / 10).contains(&valid),
-        "{valid} are valid"
+        (HISTORY_COUNT / 4..HISTORY_COUNT * 9 / 10).contains(&valid_count),
+        "{valid_count} are valid"
     );
 }

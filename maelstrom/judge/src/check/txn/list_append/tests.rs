@@ -1,6 +1,6 @@
 use expect_test::expect;
 
-use super::super::testing::{assert_finds, concurrent, models};
+use super::super::testing::{assert_reports, concurrent, models};
 use super::check;
 use crate::check::txn::TxnAnalysis;
 use crate::check::{Analysis, Verdict};
@@ -15,11 +15,11 @@ fn check_under(model: &str, history: &History) -> TxnAnalysis {
 /// Asserts that concurrent transactions have exactly these anomalies under serializability.
 #[track_caller]
 fn assert_anomalies(txns: &[&str], anomalies: &[&str]) {
-    assert_finds(&check_under("serializable", &concurrent(txns)), anomalies);
+    assert_reports(&check_under("serializable", &concurrent(txns)), anomalies);
 }
 
 #[test]
-fn dirty_writes_are_a_g0() {
+fn dirty_writes_are_g0() {
     let (t1, t2) = (
         "[[:append x 1] [:append y 1]]",
         "[[:append x 2] [:append y 2]]",
@@ -29,7 +29,7 @@ fn dirty_writes_are_a_g0() {
 }
 
 #[test]
-fn circular_information_flow_is_a_g1c() {
+fn circular_information_flow_is_g1c() {
     assert_anomalies(
         &["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"],
         &["G1c"],
@@ -41,7 +41,7 @@ fn circular_information_flow_is_a_g1c() {
 }
 
 #[test]
-fn read_skew_is_a_g_single() {
+fn read_skew_is_g_single() {
     let write = "[[:append x 1] [:append y 1]]";
     assert_anomalies(&[write, "[[:r x [1]] [:r y nil]]"], &["G-single-item"]);
     assert_anomalies(&[write, "[[:r x [1]] [:r y [1]]]"], &[]);
@@ -49,7 +49,7 @@ fn read_skew_is_a_g_single() {
 }
 
 #[test]
-fn a_long_fork_is_nonadjacent() {
+fn long_fork_is_g_nonadjacent() {
     let writes = ["[[:append x 1]]", "[[:append y 1]]"];
     let fork = ["[[:r x [1]] [:r y nil]]", "[[:r x nil] [:r y [1]]]"];
     assert_anomalies(
@@ -63,7 +63,7 @@ fn a_long_fork_is_nonadjacent() {
 }
 
 #[test]
-fn write_skew_is_a_g2_which_snapshot_isolation_permits() {
+fn write_skew_is_g2_and_allowed_under_snapshot_isolation() {
     let skew = ["[[:r x nil] [:append y 1]]", "[[:r y nil] [:append x 1]]"];
     assert_anomalies(&skew, &["G2-item"]);
     assert_anomalies(
@@ -71,23 +71,23 @@ fn write_skew_is_a_g2_which_snapshot_isolation_permits() {
         &[],
     );
     let permitted = check_under("snapshot-isolation", &concurrent(&skew));
-    assert_finds(&permitted, &[]);
+    assert_reports(&permitted, &[]);
     assert!(permitted.boundary().not.contains("repeatable-read"));
 }
 
 #[test]
-fn a_lost_update_is_also_a_read_skew() {
+fn lost_update_is_also_read_skew() {
     let first = "[[:r x nil] [:append x 1]]";
-    let seen = "[[:r x [1 2]]]";
+    let final_read = "[[:r x [1 2]]]";
     assert_anomalies(
-        &[first, "[[:r x nil] [:append x 2]]", seen],
+        &[first, "[[:r x nil] [:append x 2]]", final_read],
         &["G-single-item", "lost-update"],
     );
-    assert_anomalies(&[first, "[[:r x [1]] [:append x 2]]", seen], &[]);
+    assert_anomalies(&[first, "[[:r x [1]] [:append x 2]]", final_read], &[]);
 }
 
 #[test]
-fn only_a_read_before_the_write_can_lose_an_update() {
+fn lost_update_requires_read_before_write() {
     let first = "[[:r x nil] [:append x 1]]";
     let blind = check_under(
         "cursor-stability",
@@ -95,12 +95,12 @@ fn only_a_read_before_the_write_can_lose_an_update() {
     );
     assert!(!blind.anomaly_types().contains(&"lost-update"));
     let second = "[[:append x 2] [:r x nil] [:append x 3]]";
-    let updated = check_under("cursor-stability", &concurrent(&[first, second]));
-    assert!(updated.anomaly_types().contains(&"lost-update"));
+    let with_later_append = check_under("cursor-stability", &concurrent(&[first, second]));
+    assert!(with_later_append.anomaly_types().contains(&"lost-update"));
 }
 
 #[test]
-fn an_aborted_read_is_a_g1a_unless_the_outcome_is_unknown() {
+fn only_read_of_failed_write_is_g1a() {
     let others = ["[[:append y 1]]", "[[:r y [1]]]"];
     assert_anomalies(
         &[&others[..], &["fail [[:append x 1]]", "[[:r x [1]]]"]].concat(),
@@ -113,7 +113,7 @@ fn an_aborted_read_is_a_g1a_unless_the_outcome_is_unknown() {
 }
 
 #[test]
-fn an_intermediate_read_is_a_g1b() {
+fn intermediate_read_is_g1b() {
     let write = "[[:append x 1] [:append x 2]]";
     assert_anomalies(&[write, "[[:r x [1]]]"], &["G-single-item", "G1b"]);
     assert_anomalies(&[write, "[[:r x [1 2]]]"], &[]);
@@ -124,17 +124,20 @@ fn an_intermediate_read_is_a_g1b() {
 }
 
 #[test]
-fn an_append_after_a_failed_one_is_a_dirty_update() {
+fn append_after_failed_append_is_dirty_update() {
     let read = "[[:r x [1 2 3]]]";
     let [one, two, three] = ["[[:append x 1]]", "[[:append x 2]]", "[[:append x 3]]"];
-    let fails = |txn| format!("fail {txn}");
-    assert_anomalies(&[one, &fails(two), three, read], &["G1a", "dirty-update"]);
-    assert_anomalies(&[one, two, &fails(three), read], &["G1a"]);
+    let as_failed = |txn| format!("fail {txn}");
+    assert_anomalies(
+        &[one, &as_failed(two), three, read],
+        &["G1a", "dirty-update"],
+    );
+    assert_anomalies(&[one, two, &as_failed(three), read], &["G1a"]);
     assert_anomalies(&[one, two, three, read], &[]);
 }
 
 #[test]
-fn an_element_in_a_list_twice_is_a_duplicate() {
+fn duplicate_element_is_detected() {
     assert_anomalies(
         &["[[:append x 1]]", "[[:r x [1 1]]]"],
         &["duplicate-elements"],
@@ -143,7 +146,7 @@ fn an_element_in_a_list_twice_is_a_duplicate() {
 }
 
 #[test]
-fn lists_that_are_not_prefixes_of_each_other_are_incompatible() {
+fn diverging_reads_are_incompatible() {
     let appends = ["[[:append x 1]]", "[[:append x 2]]"];
     let [a, b] = appends;
     assert_anomalies(
@@ -154,7 +157,7 @@ fn lists_that_are_not_prefixes_of_each_other_are_incompatible() {
 }
 
 #[test]
-fn a_read_of_own_later_appends_is_a_future_read() {
+fn reading_own_later_append_is_future_read() {
     assert_anomalies(
         &["[[:r x [1]] [:append x 1]]"],
         &["empty-transaction-graph", "future-read"],
@@ -163,29 +166,36 @@ fn a_read_of_own_later_appends_is_a_future_read() {
 }
 
 #[test]
-fn a_transaction_must_agree_with_itself() {
-    let before = "[[:append x 1]]";
+fn internal_inconsistency_is_detected() {
+    let initial_write = "[[:append x 1]]";
     assert_anomalies(
-        &[before, "[[:r x [1]] [:append x 2] [:r x [1]]]"],
+        &[initial_write, "[[:r x [1]] [:append x 2] [:r x [1]]]"],
         &["internal"],
     );
-    assert_anomalies(&[before, "[[:r x [1]] [:append x 2] [:r x [1 2]]]"], &[]);
-    // Before its first read, a transaction knows only the end of the list: its own appends.
-    assert_anomalies(&[before, "[[:append x 2] [:r x [1]]]"], &["internal"]);
-    assert_anomalies(&[before, "[[:append x 2] [:r x [1 2]]]"], &[]);
+    assert_anomalies(
+        &[initial_write, "[[:r x [1]] [:append x 2] [:r x [1 2]]]"],
+        &[],
+    );
+    // Before its first read, a transaction can predict only the end of the list, which consists of
+    // its own appends.
+    assert_anomalies(
+        &[initial_write, "[[:append x 2] [:r x [1]]]"],
+        &["internal"],
+    );
+    assert_anomalies(&[initial_write, "[[:append x 2] [:r x [1 2]]]"], &[]);
     // A key that changes between two reads is also read skew.
     assert_anomalies(
-        &[before, "[[:r x nil] [:r x [1]]]"],
+        &[initial_write, "[[:r x nil] [:r x [1]]]"],
         &["G-single-item", "internal"],
     );
 }
 
 #[test]
-fn appends_that_nobody_read_come_after_the_longest_list() {
+fn unread_appends_are_ordered_last() {
     let (first, skew) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
-    let (reads, again) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
+    let (reads, consistent_reads) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
     assert_anomalies(&[first, skew, reads], &["G-single-item"]);
-    assert_anomalies(&[first, skew, again], &[]);
+    assert_anomalies(&[first, skew, consistent_reads], &[]);
 }
 
 #[test]
@@ -205,15 +215,15 @@ fn verdict_is_unknown_if_transactions_share_no_key() {
 }
 
 #[test]
-fn a_phantom_element_aborts_the_analysis_if_reads_agree_on_it() {
+fn phantom_element_aborts_analysis_if_reads_agree() {
     let phantom = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]"]),
     );
     assert_eq!(phantom.verdict(), Verdict::Unknown);
     assert!(phantom.aborts_run());
-    let why = expect!["nobody appended 7 to key x, which was read as [1 7]"];
-    why.assert_eq(&phantom.explanation().expect("an explanation"));
+    let expected = expect!["nobody appended 7 to key x, which was read as [1 7]"];
+    expected.assert_eq(&phantom.explanation().expect("an explanation"));
 
     let disputed = concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]", "[[:r x [7 1]]]"]);
     let disputed = check_under("serializable", &disputed);
@@ -222,7 +232,7 @@ fn a_phantom_element_aborts_the_analysis_if_reads_agree_on_it() {
 }
 
 #[test]
-fn a_malformed_transaction_makes_the_verdict_unknown() {
+fn malformed_transaction_makes_verdict_unknown() {
     for txn in ["[[:w x 1]]", "[[:r x]]", "[[:r x 5]]"] {
         let analysis = check_under("serializable", &concurrent(&[txn]));
         assert_eq!(analysis.verdict(), Verdict::Unknown, "{txn}");
@@ -230,7 +240,7 @@ fn a_malformed_transaction_makes_the_verdict_unknown() {
 }
 
 #[test]
-fn the_cycle_of_a_lost_update_is_listed_but_not_explained() {
+fn lost_update_cycle_is_listed_but_not_explained() {
     let history = concurrent(&[
         "[[:r x nil] [:append x 1]]",
         "[[:r x nil] [:append x 2]]",

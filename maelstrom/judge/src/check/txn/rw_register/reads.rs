@@ -2,58 +2,62 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::txn::analysis::Found;
+use crate::check::txn::analysis::Anomalies;
 use crate::check::txn::anomaly::Anomaly;
-use crate::check::txn::explain::Finding;
+use crate::check::txn::explain::Example;
 use crate::check::txn::graph::Access;
 use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
 use crate::check::txn::words::in_words;
 use crate::edn::Value;
 
-/// Adds all non-cycle anomalies to `found`. Returns a remark if transactions read a value that no
-/// transaction wrote. Maelstrom does not treat that as an anomaly, because the value may predate
-/// the history.
-pub fn find(txns: &Transactions<'_>, found: &mut Found) -> Option<String> {
-    // If several transactions wrote a value, prefer one that did not fail.
+/// Adds all non-cycle anomalies to `anomalies`. Returns a remark if transactions read a value that
+/// no transaction wrote. Maelstrom does not treat such a read as an anomaly, because the value may
+/// predate the history.
+pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String> {
+    // If several transactions wrote a value, prefer a transaction that did not fail.
     let mut writes: BTreeMap<(Key, &Value), Access> = BTreeMap::new();
     for (node, txn) in txns.all.iter().enumerate() {
-        for (step, mop) in txn.writes() {
+        for (step, micro_op) in txn.writes() {
             let write = Access::new(node, step);
-            let writer = writes.entry((mop.key, mop.value)).or_insert(write);
+            let writer = writes
+                .entry((micro_op.key, micro_op.value))
+                .or_insert(write);
             if txns.all[writer.node()].is_failed() {
                 *writer = write;
             }
         }
     }
-    let (mut reads, mut unwritten) = (0, Vec::new());
+    let (mut read_count, mut unwritten_reads) = (0, Vec::new());
     for (node, txn) in txns.ok() {
-        internal(txns, txn, found);
-        for (_, mop) in txn.reads().filter(|(_, mop)| !mop.value.is_nil()) {
-            reads += 1;
-            match writes.get(&(mop.key, mop.value)) {
+        check_internal_consistency(txns, txn, anomalies);
+        for (_, micro_op) in txn.reads().filter(|(_, micro_op)| !micro_op.value.is_nil()) {
+            read_count += 1;
+            match writes.get(&(micro_op.key, micro_op.value)) {
                 Some(write) if write.node() == node => {}
-                Some(write) => aborted_or_intermediate(txns, txn, mop, *write, found),
-                None => unwritten.push((txn, mop)),
+                Some(write) => {
+                    check_aborted_or_intermediate_read(txns, txn, micro_op, *write, anomalies)
+                }
+                None => unwritten_reads.push((txn, micro_op)),
             }
         }
     }
-    let (txn, mop) = unwritten.first()?;
-    let (key, index) = (txns.keys[mop.key as usize], txn.operation.index);
+    let (txn, micro_op) = unwritten_reads.first()?;
+    let (key, index) = (txns.keys[micro_op.key as usize], txn.operation.index);
     Some(format!(
-        "{} of {reads} reads returned a value that no transaction wrote, such as value {} from key {key} in \
+        "{} of {read_count} reads returned a value that no transaction wrote, such as value {} from key {key} in \
          operation {index}; the isolation checker ignores these reads",
-        unwritten.len(),
-        mop.value,
+        unwritten_reads.len(),
+        micro_op.value,
     ))
 }
 
 /// Checks whether a read of another transaction's write is an aborted or intermediate read.
-fn aborted_or_intermediate(
+fn check_aborted_or_intermediate_read(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
-    mop: &Mop<'_>,
+    micro_op: &Mop<'_>,
     write: Access,
-    found: &mut Found,
+    anomalies: &mut Anomalies,
 ) {
     let writer = &txns.all[write.node()];
     let (anomaly, reason) = if writer.is_failed() {
@@ -63,31 +67,43 @@ fn aborted_or_intermediate(
     } else {
         return;
     };
-    found.add(anomaly, || {
+    anomalies.add(anomaly, || {
         let (index, value) = (writer.operation.index, in_words(&writer.operation.value));
         let reason = format_args!("operation {index} {reason}: {value}");
         let extra_fields = vec![("writer", writer.operation.to_edn())];
-        let read = (mop, mop.value.words());
-        Finding::of_read(txns, txn, read, extra_fields, reason).also_proven_by(index)
+        let read = (micro_op, micro_op.value.words());
+        Example::for_read(txns, txn, read, extra_fields, reason).with_evidence(index)
     });
 }
 
 /// Finds a read that differs from the transaction's own last read or write of the key. A key that
 /// was read as `nil` must stay `nil`, as Elle has required since 0.2.7. Maelstrom 0.2.4 uses an
 /// older Elle, which permits any value after `nil`.
-fn internal(txns: &Transactions<'_>, txn: &Transaction<'_>, found: &mut Found) {
+fn check_internal_consistency(
+    txns: &Transactions<'_>,
+    txn: &Transaction<'_>,
+    anomalies: &mut Anomalies,
+) {
     let mut last_values: BTreeMap<Key, &Value> = BTreeMap::new();
-    for mop in &txn.mops {
-        let expected = last_values.insert(mop.key, mop.value);
-        if let Some(expected) = expected.filter(|value| mop.is_read && *value != mop.value) {
-            found.add(Anomaly::Internal, || {
+    for micro_op in &txn.mops {
+        let expected = last_values.insert(micro_op.key, micro_op.value);
+        if let Some(expected) =
+            expected.filter(|value| micro_op.is_read && *value != micro_op.value)
+        {
+            anomalies.add(Anomaly::Internal, || {
                 let reason = format_args!("its own earlier steps require {expected}");
                 let extra_fields = vec![("expected", expected.clone())];
-                Finding::of_read(txns, txn, (mop, mop.value.words()), extra_fields, reason)
+                Example::for_read(
+                    txns,
+                    txn,
+                    (micro_op, micro_op.value.words()),
+                    extra_fields,
+                    reason,
+                )
             });
             // Stop at the first contradiction, because later reads prove nothing. The exception is
-            // a contradiction after a read of `nil`. The older Elle accepts that and continues, so
-            // continue too in order to report everything that it reports.
+            // a contradiction after a read of `nil`. The older Elle accepts such a read and keeps
+            // checking. Do the same, so that none of its anomalies are missed.
             if !expected.is_nil() {
                 return;
             }

@@ -9,9 +9,9 @@ use crate::check::txn::order;
 use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 
-/// Yields, for each register, pairs of versions of which the first precedes the second, with the
-/// operations that prove it. Pairs that follow by transitivity are omitted.
-pub fn each_successor<'h>(
+/// Yields each register's pairs of an earlier and a later version, together with the two operations
+/// that prove this order. Pairs that follow by transitivity are omitted.
+pub fn for_each_successor<'h>(
     txns: &Transactions<'h>,
     mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),
 ) {
@@ -21,19 +21,19 @@ pub fn each_successor<'h>(
     let mut registers: Vec<Accesses<'h>> = vec![Default::default(); txns.keys.len()];
     for (_, txn) in txns.ok() {
         let span = (txn.beginning().index, Some(txn.operation.index));
-        for (_, mop) in external_reads(txn).chain(external_writes(txn)) {
-            let (spans, versions) = &mut registers[mop.key as usize];
+        for (_, micro_op) in external_reads(txn).chain(external_writes(txn)) {
+            let (spans, versions) = &mut registers[micro_op.key as usize];
             match versions.last_mut().filter(|_| spans.last() == Some(&span)) {
-                Some([_, last_version]) => *last_version = mop.value,
+                Some([_, last_version]) => *last_version = micro_op.value,
                 None => {
                     spans.push(span);
-                    versions.push([mop.value; 2]);
+                    versions.push([micro_op.value; 2]);
                 }
             }
         }
     }
     for (key, (spans, versions)) in (0..).zip(&registers) {
-        order::each_successor(spans, |earlier, later| {
+        order::for_each_successor(spans, |earlier, later| {
             let ([_, last_version], [first_version, _]) = (versions[earlier], versions[later]);
             if last_version != first_version && !last_version.is_nil() && !first_version.is_nil() {
                 let operations = [earlier, later].map(|txn| spans[txn].1.unwrap_or_default());

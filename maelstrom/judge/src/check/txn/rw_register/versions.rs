@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::recency;
 use crate::check::numbers::Interner;
-use crate::check::txn::analysis::Found;
+use crate::check::txn::analysis::Anomalies;
 use crate::check::txn::anomaly::Anomaly;
 use crate::check::txn::components::Components;
-use crate::check::txn::explain::Finding;
+use crate::check::txn::explain::Example;
 use crate::check::txn::graph::Access;
 use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
 use crate::edn::Value;
@@ -26,8 +26,8 @@ pub fn external_writes<'a, 'h>(
     txn.writes().filter(|(_, write)| write.is_external)
 }
 
-/// The accesses to one key, each with its version. They are sorted by version once all are
-/// collected.
+/// The accesses to one key, each with its version. The list is sorted by version once it is
+/// complete.
 type Accesses<'h> = Vec<(&'h Value, Access)>;
 
 /// Returns the accesses to a version.
@@ -42,9 +42,9 @@ fn accesses_to<'a, 'h>(accesses: &'a Accesses<'h>, version: &Value) -> &'a [(&'h
 struct Register<'h> {
     writers: Accesses<'h>,
     readers: Accesses<'h>,
-    /// The direct predecessors of each version. Each comes with the two operations that observed
-    /// the earlier and the later version.
-    before: BTreeMap<&'h Value, BTreeMap<&'h Value, [usize; 2]>>,
+    /// The direct predecessors of each version. Each predecessor is stored with the two operations
+    /// that observed the earlier and the later version.
+    predecessors: BTreeMap<&'h Value, BTreeMap<&'h Value, [usize; 2]>>,
 }
 
 /// The versions of every key.
@@ -55,48 +55,61 @@ impl<'h> Versions<'h> {
     /// Infers the version order. A cycle of versions is reported as an anomaly, and the inferred
     /// order of all keys is then discarded.
     ///
-    /// With `in_real_time`, a version that a transaction read or wrote also precedes the version
-    /// that a later transaction read.
-    pub fn of(txns: &Transactions<'h>, in_real_time: bool, found: &mut Found) -> Versions<'h> {
-        let mut keys = vec![Register::default(); txns.keys.len()];
+    /// If `use_real_time` is set, a version that one transaction read or wrote also precedes the
+    /// version read by any later transaction.
+    pub fn infer(
+        txns: &Transactions<'h>,
+        use_real_time: bool,
+        anomalies: &mut Anomalies,
+    ) -> Versions<'h> {
+        let mut registers = vec![Register::default(); txns.keys.len()];
         for (node, txn) in txns.ok() {
             for (step, read) in external_reads(txn) {
-                let readers = &mut keys[read.key as usize].readers;
+                let readers = &mut registers[read.key as usize].readers;
                 readers.push((read.value, Access::new(node, step)));
             }
             for (step, write) in external_writes(txn) {
-                let key = &mut keys[write.key as usize];
-                key.writers.push((write.value, Access::new(node, step)));
+                let register = &mut registers[write.key as usize];
+                register
+                    .writers
+                    .push((write.value, Access::new(node, step)));
                 // A transaction has at most one external read of a key.
-                let read = key.readers.last().filter(|read| read.1.node() == node);
+                let read = register.readers.last().filter(|read| read.1.node() == node);
                 let version = read.map(|read| read.0).filter(|value| !value.is_nil());
                 if let Some(version) = version.filter(|&version| version != write.value) {
-                    let before = key.before.entry(write.value).or_default();
-                    before.insert(version, [txn.operation.index; 2]);
+                    let predecessors = register.predecessors.entry(write.value).or_default();
+                    predecessors.insert(version, [txn.operation.index; 2]);
                 }
             }
         }
-        if in_real_time {
-            recency::each_successor(txns, |key, before, after, operations| {
-                let predecessors = keys[key as usize].before.entry(after).or_default();
-                predecessors.insert(before, operations);
+        if use_real_time {
+            recency::for_each_successor(txns, |key, earlier, later, operations| {
+                let predecessors = registers[key as usize]
+                    .predecessors
+                    .entry(later)
+                    .or_default();
+                predecessors.insert(earlier, operations);
             });
         }
-        let mut cyclic = false;
-        for (number, key) in keys.iter_mut().enumerate() {
+        let mut has_cycle = false;
+        for (key_index, register) in registers.iter_mut().enumerate() {
             // The sort is stable, so the accesses to one version keep their order.
-            key.writers.sort_by_key(|access| access.0);
-            key.readers.sort_by_key(|access| access.0);
-            for cycle in cycles(key) {
-                cyclic = true;
-                let name = txns.keys[number];
-                found.add(Anomaly::CyclicVersions, || finding(name, key, &cycle));
+            register.writers.sort_by_key(|access| access.0);
+            register.readers.sort_by_key(|access| access.0);
+            for cycle in cycles(register) {
+                has_cycle = true;
+                let key_value = txns.keys[key_index];
+                anomalies.add(Anomaly::CyclicVersions, || {
+                    build_example(key_value, register, &cycle)
+                });
             }
         }
-        if cyclic {
-            keys.iter_mut().for_each(|key| key.before.clear());
+        if has_cycle {
+            registers
+                .iter_mut()
+                .for_each(|register| register.predecessors.clear());
         }
-        Versions(keys)
+        Versions(registers)
     }
 
     /// Returns the writes of a version.
@@ -113,17 +126,18 @@ impl<'h> Versions<'h> {
 
     /// Returns the direct predecessors of a version. The initial version, which precedes all
     /// others, is not included.
-    pub fn before(&self, key: Key, version: &Value) -> impl Iterator<Item = &'h Value> {
-        let before = self.0[key as usize].before.get(version);
-        before.into_iter().flat_map(BTreeMap::keys).copied()
+    pub fn predecessors(&self, key: Key, version: &Value) -> impl Iterator<Item = &'h Value> {
+        let predecessors = self.0[key as usize].predecessors.get(version);
+        predecessors.into_iter().flat_map(BTreeMap::keys).copied()
     }
 
-    /// Describes a version that was read and that several transactions wrote, if there is one.
-    pub fn ambiguous(&self, txns: &Transactions<'h>) -> Option<String> {
+    /// Returns an error message if some version was read and has several writers.
+    pub fn describe_ambiguous_version(&self, txns: &Transactions<'h>) -> Option<String> {
         self.0.iter().zip(&txns.keys).find_map(|(register, key)| {
             let was_read = |value: &Value| !accesses_to(&register.readers, value).is_empty();
-            let mut written = register.writers.chunk_by(|a, b| a.0 == b.0);
-            let writers = written.find(|writes| writes.len() > 1 && was_read(writes[0].0))?;
+            let mut writes_by_value = register.writers.chunk_by(|a, b| a.0 == b.0);
+            let writers =
+                writes_by_value.find(|writes| writes.len() > 1 && was_read(writes[0].0))?;
             let value = writers[0].0;
             let writers: Vec<String> = writers
                 .iter()
@@ -139,14 +153,14 @@ impl<'h> Versions<'h> {
 }
 
 /// Returns the strongly connected components of a key's version order that contain a cycle.
-fn cycles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
+fn cycles<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
     let mut versions = Interner::default();
     let mut links = Vec::new();
-    for (next, before) in &key.before {
-        let before = before.keys();
-        links.extend(before.map(|version| (versions.of(version), versions.of(next))));
+    for (next, predecessors) in &register.predecessors {
+        let predecessors = predecessors.keys();
+        links.extend(predecessors.map(|version| (versions.intern(version), versions.intern(next))));
     }
-    let components = Components::of(versions.values.len(), links.into_iter());
+    let components = Components::from_edges(versions.values.len(), links.into_iter());
     let cycles = components.members.into_iter();
     let cycles = cycles.filter(|cycle| cycle.len() > 1).map(|cycle| {
         let cycle = cycle.into_iter().map(|version| versions.values[version]);
@@ -157,23 +171,23 @@ fn cycles<'h>(key: &Register<'h>) -> Vec<Vec<&'h Value>> {
     cycles.collect()
 }
 
-fn finding(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Finding {
+fn build_example(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Example {
     // Follow predecessors until a version repeats.
-    let (mut steps, mut new) = (Vec::new(), cycle[0]);
-    while steps.iter().all(|(_, visited, _)| *visited != new) {
-        let mut before = register.before[new].iter();
-        let step = before.rfind(|(old, _)| cycle.contains(old));
-        let (old, operations) = step.expect("each version of a cycle has a predecessor in it");
-        steps.push((*old, std::mem::replace(&mut new, old), *operations));
+    let (mut steps, mut newer) = (Vec::new(), cycle[0]);
+    while steps.iter().all(|(_, visited, _)| *visited != newer) {
+        let mut predecessors = register.predecessors[newer].iter();
+        let step = predecessors.rfind(|(older, _)| cycle.contains(older));
+        let (older, operations) = step.expect("each version of a cycle has a predecessor in it");
+        steps.push((*older, std::mem::replace(&mut newer, older), *operations));
     }
-    let mut words = format!("the versions of key {key} form a cycle, so they have no order");
+    let mut text = format!("the versions of key {key} form a cycle, so they have no order");
     let mut operations = Vec::new();
-    for (old, new, [a, b]) in steps.into_iter().skip_while(|step| step.1 != new) {
-        words += &if a == b {
-            format!("\noperation {a} read value {old} and then wrote value {new}")
+    for (older, newer, [a, b]) in steps.into_iter().skip_while(|step| step.1 != newer) {
+        text += &if a == b {
+            format!("\noperation {a} read value {older} and then wrote value {newer}")
         } else {
             format!(
-                "\noperation {a} ended with value {old} before operation {b} began and read value {new}"
+                "\noperation {a} ended with value {older} before operation {b} began and read value {newer}"
             )
         };
         operations.extend([a, b]);
@@ -190,5 +204,5 @@ fn finding(key: &Value, register: &Register<'_>, cycle: &[&Value]) -> Finding {
         ("sources", Value::vector(sources)),
     ]);
     let versions = cycle.iter().map(|&version| version.clone());
-    Finding::new(edn, words, operations).about(key, versions.collect())
+    Example::new(edn, text, operations).with_subject(key, versions.collect())
 }

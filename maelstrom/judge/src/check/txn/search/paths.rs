@@ -1,13 +1,15 @@
-//! Path searches that determine which links lie on a cycle, and find the shortest such cycle.
+//! Path searches that determine which links lie on a cycle, and find the shortest such cycle. A
+//! *pivot* is a candidate link that the cycle must contain, such as an anti-dependency.
 
 use std::collections::VecDeque;
 
 use crate::check::txn::components::Components;
 
-/// The number of links per class that the search may follow while it looks for a shorter example.
-const MAX_EFFORT: usize = 1_000_000;
+/// The maximum number of links to visit, per cycle class, while looking for a shorter example.
+const MAX_LINKS_VISITED: usize = 1_000_000;
 
-/// Returns the `pivots` that lie on a cycle: their target reaches their source through `links`.
+/// Returns the `pivots` that lie on a cycle. A pivot lies on a cycle if its target reaches its
+/// source through `links`.
 ///
 /// The components of `links` are sorted topologically. A pivot whose target comes after its source
 /// in that order cannot lie on a cycle. With chronologically numbered nodes, that eliminates nearly
@@ -15,27 +17,27 @@ const MAX_EFFORT: usize = 1_000_000;
 /// with one bit per pivot, and only from the batch's first target to its last source.
 ///
 /// This takes O(links × pivots / 128) time in the worst case. It takes O(links + pivots) if the two
-/// nodes of each pivot are close in time, as accesses to the same key are.
+/// nodes of each pivot are close in time, as is the case for accesses to the same key.
 pub fn pivots_on_cycles(
-    size: usize,
+    node_count: usize,
     pivots: &[(usize, usize)],
     links: &[(usize, usize)],
 ) -> Vec<(usize, usize)> {
-    let component_of = Components::of(size, links.iter().copied()).of;
-    let mut forward: Vec<(usize, usize)> = links
+    let component_of = Components::from_edges(node_count, links.iter().copied()).component_of;
+    let mut component_links: Vec<(usize, usize)> = links
         .iter()
         .map(|&(first, second)| (component_of[first], component_of[second]))
         .filter(|(first, second)| first != second)
         .collect();
-    forward.sort();
-    forward.dedup();
+    component_links.sort();
+    component_links.dedup();
 
     let mut candidates: Vec<usize> = (0..pivots.len())
         .filter(|&pivot| component_of[pivots[pivot].1] <= component_of[pivots[pivot].0])
         .collect();
     candidates.sort_by_key(|&pivot| component_of[pivots[pivot].1]);
     let mut on_cycle = vec![false; pivots.len()];
-    let mut reached = vec![0_u128; size];
+    let mut reached = vec![0_u128; node_count];
     for batch in candidates.chunks(u128::BITS as usize) {
         let ends = batch.iter().map(|&pivot| component_of[pivots[pivot].0]);
         let (start, end) = (component_of[pivots[batch[0]].1], ends.max().unwrap_or(0));
@@ -43,7 +45,7 @@ pub fn pivots_on_cycles(
         for (bit, &pivot) in batch.iter().enumerate() {
             reached[component_of[pivots[pivot].1]] |= 1 << bit;
         }
-        let links = &forward[forward.partition_point(|link| link.0 < start)..];
+        let links = &component_links[component_links.partition_point(|link| link.0 < start)..];
         for &(first, second) in links.iter().take_while(|link| link.0 < end) {
             if second <= end {
                 reached[second] |= reached[first];
@@ -61,53 +63,53 @@ pub fn pivots_on_cycles(
 }
 
 /// Reusable state for repeated breadth-first searches in one graph.
-pub struct Paths {
+pub struct PathFinder {
     links: Vec<Vec<usize>>,
     /// For each node, its predecessor and the number of the last search that reached it.
-    from: Vec<(usize, usize)>,
-    searches: usize,
+    parents: Vec<(usize, usize)>,
+    search_count: usize,
     /// The total number of links followed.
-    effort: usize,
+    links_visited: usize,
 }
 
-impl Paths {
-    /// Builds a graph of `size` nodes from its links.
-    pub fn new(size: usize, all: impl Iterator<Item = (usize, usize)>) -> Paths {
-        let mut links = vec![Vec::new(); size];
-        all.for_each(|(first, second)| links[first].push(second));
-        Paths {
+impl PathFinder {
+    /// Builds a graph of `node_count` nodes from its links.
+    pub fn new(node_count: usize, edges: impl Iterator<Item = (usize, usize)>) -> PathFinder {
+        let mut links = vec![Vec::new(); node_count];
+        edges.for_each(|(first, second)| links[first].push(second));
+        PathFinder {
             links,
-            from: vec![(0, 0); size],
-            searches: 0,
-            effort: 0,
+            parents: vec![(0, 0); node_count],
+            search_count: 0,
+            links_visited: 0,
         }
     }
 
     /// Returns the shortest acceptable cycle through one of the `pivots`, each of which must lie on
-    /// a cycle. If the effort limit is reached, returns the shortest cycle found so far.
+    /// a cycle. If `MAX_LINKS_VISITED` is exceeded, returns the shortest cycle found so far.
     pub fn shortest_cycle(
         &mut self,
         pivots: impl Iterator<Item = (usize, usize)>,
-        acceptable: impl Fn(&[usize]) -> bool,
+        is_acceptable: impl Fn(&[usize]) -> bool,
     ) -> Option<Vec<usize>> {
         let mut best: Option<Vec<usize>> = None;
         for (first, second) in pivots {
             let max_nodes = best.as_ref().map_or(usize::MAX, |best| best.len() - 1);
-            if max_nodes < 2 || self.effort > MAX_EFFORT {
+            if max_nodes < 2 || self.links_visited > MAX_LINKS_VISITED {
                 break;
             }
             best = self
-                .path(second, first, max_nodes)
-                .filter(|path| acceptable(path))
+                .shortest_path(second, first, max_nodes)
+                .filter(|path| is_acceptable(path))
                 .or(best);
         }
         best
     }
 
     /// Returns the shortest path, including both ends, if it has at most `max_nodes` nodes.
-    fn path(&mut self, start: usize, end: usize, max_nodes: usize) -> Option<Vec<usize>> {
-        self.searches += 1;
-        self.from[start] = (start, self.searches);
+    fn shortest_path(&mut self, start: usize, end: usize, max_nodes: usize) -> Option<Vec<usize>> {
+        self.search_count += 1;
+        self.parents[start] = (start, self.search_count);
         let mut queue = VecDeque::from([(start, 1)]);
         while let Some((node, length)) = queue.pop_front() {
             if node == end {
@@ -116,10 +118,10 @@ impl Paths {
             if length == max_nodes {
                 break;
             }
-            self.effort += self.links[node].len();
+            self.links_visited += self.links[node].len();
             for &next in &self.links[node] {
-                if self.from[next].1 != self.searches {
-                    self.from[next] = (node, self.searches);
+                if self.parents[next].1 != self.search_count {
+                    self.parents[next] = (node, self.search_count);
                     queue.push_back((next, length + 1));
                 }
             }
@@ -128,8 +130,8 @@ impl Paths {
     }
 
     fn reconstruct_path(&self, start: usize, end: usize) -> Vec<usize> {
-        let back = |&node: &usize| (node != start).then(|| self.from[node].0);
-        let mut path: Vec<usize> = std::iter::successors(Some(end), back).collect();
+        let parent_of = |&node: &usize| (node != start).then(|| self.parents[node].0);
+        let mut path: Vec<usize> = std::iter::successors(Some(end), parent_of).collect();
         path.reverse();
         path
     }
@@ -148,23 +150,23 @@ mod tests {
         let n = 600;
         let pivots: Vec<_> = (1..n).map(|i| (0, i)).collect();
         let links: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (i, 0)).collect();
-        let closed = pivots_on_cycles(n, &pivots, &links);
+        let actual = pivots_on_cycles(n, &pivots, &links);
         let expected: Vec<_> = (1..n).filter(|i| i % 3 == 0).map(|i| (0, i)).collect();
-        assert_eq!(closed, expected);
+        assert_eq!(actual, expected);
     }
 
     proptest! {
         #![proptest_config(deterministic())]
         #[test]
-        fn pivots_are_closed_exactly_if_a_search_finds_a_path_back(
+        fn pivots_on_cycles_matches_breadth_first_search(
             links in prop::collection::vec((0..20_usize, 0..20_usize), 0..40),
             pivots in prop::collection::vec((0..20_usize, 0..20_usize), 0..300),
         ) {
-            let mut paths = Paths::new(20, links.iter().copied());
-            let mut leads_back = |&(first, second): &(usize, usize)| {
-                paths.path(second, first, usize::MAX).is_some()
+            let mut paths = PathFinder::new(20, links.iter().copied());
+            let mut has_path_back = |&(first, second): &(usize, usize)| {
+                paths.shortest_path(second, first, usize::MAX).is_some()
             };
-            let expected: Vec<_> = pivots.iter().copied().filter(&mut leads_back).collect();
+            let expected: Vec<_> = pivots.iter().copied().filter(&mut has_path_back).collect();
             prop_assert_eq!(pivots_on_cycles(20, &pivots, &links), expected);
         }
     }

@@ -3,15 +3,15 @@ use proptest::prelude::*;
 use super::*;
 
 fn graph(nodes: usize, links: &[(Node, Node, Relation)]) -> Graph {
-    Graph::of(nodes, |node, add| {
+    Graph::build(nodes, |node, add_edge| {
         let links = links.iter().filter(|link| link.1 == node);
-        links.for_each(|&(first, _, relation)| add(first, relation));
+        links.for_each(|&(first, _, relation)| add_edge(first, relation));
     })
 }
 
 use Relation::{Realtime, Rw, Wr, Ww};
 
-fn found(nodes: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, usize)> {
+fn find_classes(nodes: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, usize)> {
     let cycles = cycles(&graph(nodes, links), &RealTime::default()).into_iter();
     cycles
         .map(|cycle| (cycle.class.shape, cycle.class.order, cycle.nodes.len()))
@@ -20,28 +20,34 @@ fn found(nodes: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, u
 
 #[test]
 fn cycles_are_classified_by_their_anti_dependencies() {
-    let ring = |relations: &[Relation]| {
+    let classify_ring = |relations: &[Relation]| {
         let n = relations.len();
         let links: Vec<_> = (0..n).map(|i| (i, (i + 1) % n, relations[i])).collect();
-        found(n, &links)
+        find_classes(n, &links)
     };
-    assert_eq!(ring(&[Ww, Ww]), [(Shape::G0, Order::Data, 2)]);
-    assert_eq!(ring(&[Ww, Wr]), [(Shape::G1c, Order::Data, 2)]);
-    assert_eq!(ring(&[Rw, Wr, Ww]), [(Shape::GSingle, Order::Data, 3)]);
+    assert_eq!(classify_ring(&[Ww, Ww]), [(Shape::G0, Order::Data, 2)]);
+    assert_eq!(classify_ring(&[Ww, Wr]), [(Shape::G1c, Order::Data, 2)]);
     assert_eq!(
-        ring(&[Rw, Wr, Rw, Ww]),
+        classify_ring(&[Rw, Wr, Ww]),
+        [(Shape::GSingle, Order::Data, 3)]
+    );
+    assert_eq!(
+        classify_ring(&[Rw, Wr, Rw, Ww]),
         [(Shape::GNonadjacent, Order::Data, 4)]
     );
-    assert_eq!(ring(&[Rw, Wr, Rw]), [(Shape::G2, Order::Data, 3)]);
+    assert_eq!(classify_ring(&[Rw, Wr, Rw]), [(Shape::G2, Order::Data, 3)]);
     assert_eq!(
-        ring(&[Rw, Realtime]),
+        classify_ring(&[Rw, Realtime]),
         [(Shape::GSingle, Order::Realtime, 2)]
     );
-    assert_eq!(ring(&[Rw, Realtime, Rw]), [(Shape::G2, Order::Realtime, 3)]);
+    assert_eq!(
+        classify_ring(&[Rw, Realtime, Rw]),
+        [(Shape::G2, Order::Realtime, 3)]
+    );
 }
 
 #[test]
-fn the_shortest_cycle_of_a_class_is_shown() {
+fn shortest_cycle_is_reported() {
     let links = [
         (0, 1, Rw),
         (1, 2, Ww),
@@ -50,28 +56,28 @@ fn the_shortest_cycle_of_a_class_is_shown() {
         (1, 3, Wr),
         (2, 0, Rw),
     ];
-    assert_eq!(found(4, &links), [(Shape::GSingle, Order::Data, 3)]);
+    assert_eq!(find_classes(4, &links), [(Shape::GSingle, Order::Data, 3)]);
 }
 
 #[test]
-fn classes_implied_by_a_more_severe_cycle_are_omitted() {
+fn implied_classes_are_omitted() {
     // A G-single and a G2 through the same transactions.
     let links = [(0, 1, Rw), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
-    assert_eq!(found(3, &links), [(Shape::GSingle, Order::Data, 2)]);
+    assert_eq!(find_classes(3, &links), [(Shape::GSingle, Order::Data, 2)]);
     // Circular information flow implies nothing about anti-dependencies.
     let links = [(0, 1, Ww), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(
-        found(3, &links),
+        find_classes(3, &links),
         [(Shape::G0, Order::Data, 2), (Shape::G2, Order::Data, 2)]
     );
 }
 
 #[test]
-fn a_detour_through_a_g0_does_not_separate_two_anti_dependencies() {
-    // 0 → 1 and 1 → 3 are adjacent, unless the walk takes the detour 1 → 2 → 1.
+fn g0_detour_does_not_separate_anti_dependencies() {
+    // The two anti-dependencies are adjacent, unless the walk takes the detour 1 → 2 → 1.
     let links = [(0, 1, Rw), (1, 2, Ww), (2, 1, Ww), (1, 3, Rw), (3, 0, Ww)];
     assert_eq!(
-        found(4, &links),
+        find_classes(4, &links),
         [(Shape::G0, Order::Data, 2), (Shape::G2, Order::Data, 3)]
     );
 }
@@ -80,42 +86,51 @@ fn a_detour_through_a_g0_does_not_separate_two_anti_dependencies() {
 fn each_component_is_searched_separately() {
     let links = [(0, 1, Ww), (1, 0, Ww), (1, 2, Ww), (2, 3, Ww), (3, 2, Wr)];
     assert_eq!(
-        found(4, &links),
+        find_classes(4, &links),
         [(Shape::G0, Order::Data, 2), (Shape::G1c, Order::Data, 2)]
     );
 }
 
 #[test]
-fn each_relation_of_a_link_can_close_a_cycle() {
-    // Each transaction overwrote what the other had read, and the first had ended before the second
-    // began.
+fn all_relations_of_a_link_are_considered() {
+    // Each transaction overwrote a value that the other had read, and the first had ended before
+    // the second began.
     let skew = [(0, 1, Rw), (0, 1, Realtime), (1, 0, Rw)];
     assert_eq!(
-        found(2, &skew),
+        find_classes(2, &skew),
         [
             (Shape::G2, Order::Data, 2),
             (Shape::GSingle, Order::Realtime, 2)
         ]
     );
-    assert_eq!(found(2, &[skew[0], skew[2]]), [(Shape::G2, Order::Data, 2)]);
+    assert_eq!(
+        find_classes(2, &[skew[0], skew[2]]),
+        [(Shape::G2, Order::Data, 2)]
+    );
     // Each transaction read and overwrote the other's write, so the write dependencies alone form a
     // cycle.
-    let both = [(0, 1, Ww), (0, 1, Wr), (1, 0, Ww), (1, 0, Wr)];
-    assert_eq!(found(2, &both), [(Shape::G0, Order::Data, 2)]);
-    assert_eq!(found(2, &both[1..]), [(Shape::G1c, Order::Data, 2)]);
+    let mutual_links = [(0, 1, Ww), (0, 1, Wr), (1, 0, Ww), (1, 0, Wr)];
+    assert_eq!(
+        find_classes(2, &mutual_links),
+        [(Shape::G0, Order::Data, 2)]
+    );
+    assert_eq!(
+        find_classes(2, &mutual_links[1..]),
+        [(Shape::G1c, Order::Data, 2)]
+    );
 }
 
 /// Returns the classes of all simple cycles of a small graph, found by brute force.
 fn all_classes(graph: &Graph) -> Vec<Class> {
-    let nodes: Vec<Node> = (0..graph.nodes()).collect();
-    let whole = Component::new(graph, &RealTime::default(), &nodes, &nodes);
+    let nodes: Vec<Node> = (0..graph.node_count()).collect();
+    let component = Component::new(graph, &RealTime::default(), &nodes, &nodes);
     let mut classes = Vec::new();
     let mut paths: Vec<Vec<Node>> = nodes.iter().map(|&node| vec![node]).collect();
     while let Some(path) = paths.pop() {
-        for &(next, _) in &whole.links[path[path.len() - 1]] {
+        for &(next, _) in &component.links[path[path.len() - 1]] {
             if next == path[0] {
                 let orders = [Order::Data, Order::Process, Order::Realtime].into_iter();
-                let cycles = orders.filter_map(|order| whole.classified(&path, order));
+                let cycles = orders.filter_map(|order| component.classify(&path, order));
                 classes.extend(cycles.map(|cycle| cycle.class));
             } else if next > path[0] && !path.contains(&next) {
                 paths.push([&path[..], &[next]].concat());
@@ -135,8 +150,8 @@ prop_compose! {
         ),
     ) -> Graph {
         // The real-time order is acyclic.
-        let acyclic = |link: &(_, _, _)| link.2 != Realtime || link.0 < link.1;
-        graph(7, &links.into_iter().filter(acyclic).collect::<Vec<_>>())
+        let keeps_time_acyclic = |link: &(_, _, _)| link.2 != Realtime || link.0 < link.1;
+        graph(7, &links.into_iter().filter(keeps_time_acyclic).collect::<Vec<_>>())
     }
 }
 
@@ -144,7 +159,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..crate::check::tests::deterministic() })]
 
     #[test]
-    fn a_cycle_is_found_if_and_only_if_there_is_one(graph in small_graph()) {
+    fn search_matches_brute_force(graph in small_graph()) {
         let found: Vec<Class> = cycles(&graph, &RealTime::default()).into_iter().map(|cycle| cycle.class).collect();
         let all = all_classes(&graph);
         for class in &found {
@@ -154,8 +169,8 @@ proptest! {
             // The search may miss a long fork that overlaps a G0 or G1c cycle.
             let is_hidden_fork = class.shape == Shape::GNonadjacent
                 && found.iter().any(|found| found.shape <= Shape::G1c);
-            let implied = found.iter().any(|found| found.implies(*class));
-            prop_assert!(implied || is_hidden_fork, "{class:?} is not implied by {found:?}");
+            let is_implied = found.iter().any(|found| found.implies(*class));
+            prop_assert!(is_implied || is_hidden_fork, "{class:?} is not implied by {found:?}");
         }
     }
 }

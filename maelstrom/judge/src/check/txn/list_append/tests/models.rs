@@ -3,79 +3,79 @@
 use expect_test::expect;
 
 use super::{check, check_under};
-use crate::check::txn::testing::{assert_finds, concurrent, models, sequential};
+use crate::check::txn::testing::{assert_reports, concurrent, models, sequential};
 use crate::check::{Analysis, Verdict};
 
 #[test]
 fn only_read_atomic_and_stronger_models_forbid_internal_anomalies() {
     let history = concurrent(&["[[:append x 1]]", "[[:r x [1]] [:append x 2] [:r x [1]]]"]);
-    for permitting in ["read-uncommitted", "read-committed", "repeatable-read"] {
-        assert_finds(&check_under(permitting, &history), &[]);
+    for weak_model in ["read-uncommitted", "read-committed", "repeatable-read"] {
+        assert_reports(&check_under(weak_model, &history), &[]);
     }
-    for forbidding in ["read-atomic", "snapshot-isolation", "serializable"] {
-        assert_finds(&check_under(forbidding, &history), &["internal"]);
+    for strong_model in ["read-atomic", "snapshot-isolation", "serializable"] {
+        assert_reports(&check_under(strong_model, &history), &["internal"]);
     }
 }
 
 #[test]
-fn a_stale_read_contradicts_real_time_only() {
+fn stale_read_violates_only_real_time_models() {
     let stale = sequential(&[(0, "[[:append x 1]]"), (1, "[[:r x nil]]")]);
-    assert_finds(
+    assert_reports(
         &check_under("strict-serializable", &stale),
         &["G-single-item-realtime"],
     );
     let fresh = sequential(&[(0, "[[:append x 1]]"), (1, "[[:r x [1]]]")]);
-    assert_finds(&check_under("strict-serializable", &fresh), &[]);
+    assert_reports(&check_under("strict-serializable", &fresh), &[]);
     let overlapping = concurrent(&["[[:append x 1]]", "[[:r x nil]]"]);
-    assert_finds(&check_under("strict-serializable", &overlapping), &[]);
+    assert_reports(&check_under("strict-serializable", &overlapping), &[]);
 
-    assert_finds(&check_under("serializable", &stale), &[]);
-    assert_finds(&check_under("strong-session-serializable", &stale), &[]);
+    assert_reports(&check_under("serializable", &stale), &[]);
+    assert_reports(&check_under("strong-session-serializable", &stale), &[]);
 }
 
 #[test]
-fn a_session_must_read_its_own_writes() {
-    let forgetful = sequential(&[(0, "[[:append x 1]]"), (0, "[[:r x nil]]")]);
-    let found = check_under("strong-session-serializable", &forgetful);
-    assert_finds(&found, &["G-single-item-process"]);
-    assert_finds(
-        &check_under("strong-session-snapshot-isolation", &forgetful),
+fn session_must_read_its_own_writes() {
+    let own_write_missed = sequential(&[(0, "[[:append x 1]]"), (0, "[[:r x nil]]")]);
+    let analysis = check_under("strong-session-serializable", &own_write_missed);
+    assert_reports(&analysis, &["G-single-item-process"]);
+    assert_reports(
+        &check_under("strong-session-snapshot-isolation", &own_write_missed),
         &["G-single-item-process"],
     );
-    assert_finds(&check_under("serializable", &forgetful), &[]);
+    assert_reports(&check_under("serializable", &own_write_missed), &[]);
 }
 
 #[test]
-fn an_indeterminate_transaction_precedes_nothing_in_real_time() {
+fn indeterminate_transaction_has_no_real_time_successors() {
     let unseen = sequential(&[
         (0, "info [[:append x 1]]"),
         (1, "[[:r x nil]]"),
         (1, "[[:r x [1]]]"),
     ]);
-    assert_finds(&check_under("strict-serializable", &unseen), &[]);
+    assert_reports(&check_under("strict-serializable", &unseen), &[]);
     // The append cannot be read by a transaction that ended before the append began.
-    let early = sequential(&[(1, "[[:r x [1]]]"), (0, "info [[:append x 1]]")]);
-    assert_finds(
-        &check_under("strict-serializable", &early),
+    let early_read = sequential(&[(1, "[[:r x [1]]]"), (0, "info [[:append x 1]]")]);
+    assert_reports(
+        &check_under("strict-serializable", &early_read),
         &["G1c-realtime"],
     );
 }
 
 #[test]
-fn several_models_forbid_what_any_of_them_forbids() {
+fn multiple_models_combine_their_forbidden_anomalies() {
     let history = sequential(&[(0, "[[:append x 1]]"), (1, "[[:r x nil]]")]);
-    let both = check(
+    let combined = check(
         &history,
         &models(&["read-committed", "strict-serializable"]),
     );
-    assert_finds(&both, &["G-single-item-realtime"]);
-    assert_finds(&check(&history, &models(&["linearizable"])), &[]);
+    assert_reports(&combined, &["G-single-item-realtime"]);
+    assert_reports(&check(&history, &models(&["linearizable"])), &[]);
 }
 
 #[test]
-fn an_unknown_model_gives_no_verdict() {
-    let skewed = concurrent(&["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"]);
-    let analysis = check(&skewed, &models(&["serializable", "no-such-model"]));
+fn unrecognized_model_makes_verdict_unknown() {
+    let cyclic = concurrent(&["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"]);
+    let analysis = check(&cyclic, &models(&["serializable", "no-such-model"]));
     assert_eq!(analysis.verdict(), Verdict::Unknown);
     assert!(!analysis.aborts_run());
     let results = expect![[
@@ -106,14 +106,14 @@ fn each_model_forbids_the_expected_anomalies() {
     let (x, y) = ("[[:append x 1]]", "[[:append y 1]]");
     let fork = ["[[:r x [1]] [:r y nil]]", "[[:r x nil] [:r y [1]]]"];
     let failed = "fail [[:append x 1]]";
-    let flow = ["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"];
+    let circular_flow = ["[[:append x 1] [:r y [1]]]", "[[:append y 1] [:r x [1]]]"];
     let histories = [
         concurrent(&[x, "[[:r x [1 1]]]"]),
         concurrent(&[writes[0], writes[1], read_x, read_y]),
         concurrent(&[failed, "[[:r x [1]]]", y, "[[:r y [1]]]"]),
         concurrent(&["[[:append x 1] [:append x 2]]", "[[:r x [1]]]"]),
         concurrent(&[failed, "[[:append x 2]]", read_x]),
-        concurrent(&flow),
+        concurrent(&circular_flow),
         concurrent(&[x, "[[:append x 2]]", "[[:r x [1]]]", "[[:r x [2 1]]]"]),
         concurrent(&["[[:r x [1]] [:append x 1]]", "[[:r x [1]]]"]),
         concurrent(&["[[:append x 1]]", "[[:r x [1]] [:append x 2] [:r x [1]]]"]),
