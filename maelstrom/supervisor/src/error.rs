@@ -3,7 +3,7 @@
 use std::time::Duration;
 use std::{fmt, io};
 
-/// A reason why a guest cannot start or continue. It displays as a clause about the guest.
+/// A reason why a guest cannot start or continue. In the error messages, "it" refers to the guest.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Error {
@@ -21,19 +21,19 @@ pub enum Error {
         /// The CPU time that the thread used before it was stopped.
         cpu_time: Duration,
     },
-    /// The guest computes so much that virtual time hardly advances.
+    /// The guest uses so much CPU time that virtual time barely advances.
     Busy {
-        /// The CPU time that it used in one virtual second.
+        /// The CPU time that the guest used in one virtual second.
         cpu_time: Duration,
     },
-    /// A thread waits in the kernel for something outside the simulation.
+    /// A thread is blocked in the kernel, waiting for an event from outside the simulation.
     Blocked {
         /// The name of the system call.
         call: String,
     },
-    /// A system call of the supervisor failed.
+    /// One of the supervisor's own system calls failed.
     System {
-        /// What the supervisor tried to do.
+        /// The action that failed, such as "create pipes".
         action: &'static str,
         /// The kernel's error.
         source: io::Error,
@@ -44,9 +44,9 @@ pub enum Error {
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Unavailable {
-    /// The operating system, named here, is not Linux.
+    /// The operating system is not Linux. The field holds its name.
     OperatingSystem(&'static str),
-    /// The processor architecture, named here, is neither x86-64 nor aarch64.
+    /// The processor architecture is neither x86-64 nor aarch64. The field holds its name.
     Architecture(&'static str),
     /// The kernel lacks a facility, or a security policy denies it.
     Denied {

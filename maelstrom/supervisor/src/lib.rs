@@ -1,9 +1,12 @@
 //! Runs unmodified Linux programs deterministically in virtual time.
 //!
-//! A [`Supervisor`] starts a program as a [`Guest`]. The guest runs only inside [`Guest::run`], one
-//! thread at a time, until all its threads wait. The caller owns the clock. A seed decides the
-//! order of threads, random bytes and process ids, so the same seed and the same input at the same
-//! times give the same output.
+//! A [`Supervisor`] starts a program as a [`Guest`]. The guest runs only inside [`Guest::run`], one thread at a time,
+//! until all its threads are blocked. The caller controls the clock. A seed determines the thread schedule, random
+//! bytes and process IDs. Two runs therefore produce the same output if they have the same seed and receive the same
+//! input at the same times.
+//!
+//! The supervisor uses ptrace to intercept the guest's system calls. Each time that a guest thread traps to the
+//! supervisor is called a *stop*.
 //!
 //! ```no_run
 //! use std::{process::Command, time::Duration};
@@ -44,16 +47,16 @@ use std::time::Duration;
 
 pub use error::{Error, Unavailable};
 
-/// The wall clock of every guest at virtual time zero, as time since the Unix epoch: 28 May 2026.
+/// The wall-clock time of every guest at virtual time zero (28 May 2026), as a duration since the Unix epoch.
 ///
-/// The date is in the past, so real files never look older to a guest than they are. That matters to
-/// tools that delete old files, as Go does in its build cache. The date is also recent, because ID
-/// generators count from a recent epoch of their own.
+/// The date is in the past, so a guest never overestimates the age of a real file. Otherwise tools that delete old
+/// files, such as Go's build cache cleaner, could delete new ones. The date is also recent, because many ID generators
+/// use a recent custom epoch.
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
-/// The CPU time without a stop after which a thread is considered to be spinning. Even a wrapper script
-/// that compiles its node stops far more often than this. The limit is on CPU time so that it also holds
-/// on a loaded machine.
+/// The CPU time that a thread may use between two ptrace stops before it is considered to be spinning. Even a wrapper
+/// script that compiles the program stops far more often than this. The limit applies to CPU time rather than real
+/// time, so that it is not affected by the load on the machine.
 const MAX_COMPUTATION: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
@@ -69,11 +72,11 @@ pub fn probe() -> Result<(), Error> {
         .map(drop)
 }
 
-/// Starts guests for the calling thread.
+/// Starts guests, which are traced by the thread that created the supervisor.
 ///
-/// The thread is pinned to one core until the supervisor and all its guests are dropped. Threads
-/// that it spawns in that time inherit the pin. Supervisors on different threads use different
-/// cores while there are enough.
+/// That thread is pinned to one core until the supervisor and all its guests are dropped. Any thread that it spawns in
+/// the meantime is pinned to the same core. Supervisors on different threads use different cores as long as enough
+/// cores are available.
 pub struct Supervisor(platform::Supervisor);
 
 impl Supervisor {
@@ -86,8 +89,8 @@ impl Supervisor {
         Supervisor::with_max_computation(MAX_COMPUTATION)
     }
 
-    /// Returns a supervisor whose guests may compute for `cpu_time` without a stop, instead of 4 s.
-    /// The other limits of [`Error::Spin`] and [`Error::Busy`] change in proportion.
+    /// Returns a supervisor whose guests may use `cpu_time` between two ptrace stops, instead of the default of 4 s.
+    /// The other limits behind [`Error::Spin`] and [`Error::Busy`] are scaled proportionally.
     ///
     /// # Errors
     ///
@@ -96,11 +99,11 @@ impl Supervisor {
         platform::Supervisor::new(cpu_time).map(Supervisor)
     }
 
-    /// Makes `directory` available to this supervisor's guests at the path `name`, such as `/data`. That path has one
-    /// component and need not exist.
+    /// Makes `directory` available to this supervisor's guests at the path `name`, such as `/data`. `name` must have a
+    /// single component, and does not have to exist on the host.
     ///
-    /// What a guest sees in the directory does not depend on its real location or on real time. Its files have virtual
-    /// timestamps, and are listed in the same order on every file system.
+    /// A guest's view of the directory does not depend on the directory's real location or on real time. Files have
+    /// virtual timestamps, and are listed in the same order on every file system.
     ///
     /// # Errors
     ///
@@ -109,8 +112,8 @@ impl Supervisor {
         self.0.mount(directory, name)
     }
 
-    /// Redirects the temporary files that guests create in `/tmp` to `directory`, which should be mounted. Their names
-    /// come from the seed, so a replay would otherwise collide with the files of the previous run.
+    /// Redirects the temporary files that guests create in `/tmp` to `directory`, which should be mounted. The file
+    /// names are derived from the seed, so a replay would otherwise collide with the files of the previous run.
     ///
     /// This is for programs that ignore `TMPDIR`, as Java does. It applies to new files and directories
     /// that are created with the same flags that `mkstemp` or `mkdtemp` use. Other files in `/tmp` are
@@ -121,17 +124,17 @@ impl Supervisor {
 
     /// Enables or disables thread preemption for guests that start from now on. It is disabled by default.
     ///
-    /// Once such a guest has written to standard output, its threads and goroutines are paused at locks and at writes,
-    /// as chosen by the seed, for up to 20 ms of virtual time. Other threads handle new input in the meantime, which
-    /// exposes races. The README describes the preemption points and the limits.
+    /// Preemption starts once the guest has written to standard output. At locks and writes chosen by the seed, threads
+    /// and goroutines are then paused for up to 20 ms of virtual time. Other threads handle new input in the meantime,
+    /// which exposes races. The README describes the preemption points and the limits.
     pub fn set_preemption(&self, preempts: bool) {
         self.0.set_preemption(preempts);
     }
 
-    /// Starts a program at the virtual time `now`, stopped before its first instruction.
+    /// Starts a program at the virtual time `now`, and leaves it stopped before its first instruction.
     ///
-    /// The standard streams of `command` are replaced by pipes. Its arguments and environment are
-    /// inputs of the run, like the seed.
+    /// The standard streams of `command` are replaced by pipes. Like the seed, the command's arguments and environment
+    /// are inputs that affect the run.
     ///
     /// # Errors
     ///
@@ -142,7 +145,7 @@ impl Supervisor {
     }
 }
 
-/// A program with all its threads and child processes. Dropping it kills them.
+/// A supervised program, including all its threads and child processes. Dropping the guest kills all of them.
 ///
 /// To pause a guest, stop calling [`run`](Guest::run).
 pub struct Guest(platform::Guest);
@@ -153,7 +156,7 @@ impl Guest {
         self.0.write_stdin(bytes);
     }
 
-    /// Returns how many bytes of input are buffered because they have not been written to the guest's pipe yet.
+    /// Returns the number of input bytes that have not been written to the guest's pipe yet.
     pub fn unread_stdin(&self) -> usize {
         self.0.unread_stdin()
     }
@@ -169,7 +172,7 @@ impl Guest {
         self.0.next_wake()
     }
 
-    /// Advances the guest's clocks to `now`, and runs its threads until all of them wait.
+    /// Advances the guest's clocks to `now`, and runs its threads until all of them are blocked.
     ///
     /// A guest that floods its output or never becomes idle is suspended, and gets a
     /// [`next_wake`](Guest::next_wake) after `now`.
@@ -181,17 +184,18 @@ impl Guest {
         self.0.run(now)
     }
 
-    /// Returns what the guest wrote to standard output since the last call.
+    /// Returns the bytes that the guest has written to standard output since the last call.
     pub fn take_stdout(&mut self) -> Vec<u8> {
         self.0.take_stdout()
     }
 
-    /// Returns what the guest wrote to standard error since the last call.
+    /// Returns the bytes that the guest has written to standard error since the last call.
     pub fn take_stderr(&mut self) -> Vec<u8> {
         self.0.take_stderr()
     }
 
-    /// Returns how the guest's first process ended. Its other processes are killed at that moment.
+    /// Returns the exit status of the guest's first process, if it has exited. All other processes of the guest are
+    /// killed when the first one exits.
     pub fn exit_status(&self) -> Option<ExitStatus> {
         self.0.exit_status()
     }
@@ -214,7 +218,7 @@ impl Guest {
         self.0.has_created_real_files()
     }
 
-    /// Returns how often the guest has stopped for the supervisor. Stops dominate its run time.
+    /// Returns the number of ptrace stops so far. These stops account for most of a guest's running time.
     pub fn stops(&self) -> u64 {
         self.0.stops()
     }

@@ -9,7 +9,7 @@ use elf::endian::NativeEndian;
 use elf::string_table::StringTable;
 use elf::symbol::SymbolTable;
 
-/// A program or a shared library. Addresses are those of the file, before it is relocated.
+/// An executable or a shared library. All addresses are link-time addresses, before relocation.
 pub struct Binary(ElfStream<NativeEndian, File>);
 
 impl Binary {
@@ -45,7 +45,8 @@ impl Binary {
 
     /// Returns the address range of each function that has unwind information, which survives stripping.
     pub fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
-        // Version 1, with the encodings that linkers use: four bytes for each number and address.
+        // The header of `.eh_frame_hdr`: version 1, followed by the four-byte encodings that linkers use for counts and
+        // addresses.
         const INDEX_FORMAT: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
         let (index_address, index) = self.section(".eh_frame_hdr")?;
         let table = index.strip_prefix(&INDEX_FORMAT)?.get(8..)?.to_vec();
@@ -53,7 +54,7 @@ impl Binary {
         let function = |entry: &[u8]| {
             let start = index_address.wrapping_add_signed(i32_at(entry, 0)?.into());
             let description = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
-            // A frame description begins with its length, its CIE pointer, and the function's start and size.
+            // A frame description entry begins with its length, its CIE pointer, and the function's start and size.
             let fields = frames.get(description.checked_sub(frames_address)? as usize..)?;
             let described_start = (description + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
             let size = u64::try_from(i32_at(fields, 12)?).ok()?;

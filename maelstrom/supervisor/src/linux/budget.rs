@@ -1,7 +1,8 @@
 //! Limits the CPU time that a guest may use in one virtual second.
 //!
-//! The watchdog aborts a guest that keeps virtual time from advancing. It does not catch a loop that occasionally reads
-//! a clock, as a garbage collector does. Time then advances, but so slowly that a run would take hours.
+//! The watchdog aborts a guest that keeps virtual time from advancing, but it does not catch a loop that occasionally
+//! reads a clock, as a garbage collector does. Such a loop advances virtual time, but so slowly that a run would take
+//! hours.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -10,7 +11,8 @@ use super::guest::Guest;
 use super::watchdog::cpu_time;
 use crate::Error;
 
-// The following constants are multiples of the CPU time that a thread may use without a stop, which is normally 4 s.
+// The following constants are multiples of `max_computation`, the CPU time that a thread may use between two ptrace
+// stops (4 s by default).
 
 /// The CPU time that a guest may use in one virtual second. A program that needs this much could not keep up in real
 /// time either. A higher limit would only delay the error.
@@ -20,8 +22,8 @@ const MAX_PER_SECOND: f64 = 2.0;
 /// after one virtual second.
 const MAX_AT_START: f64 = 15.0;
 
-/// The real time that must pass before the CPU time is first read. Reading the CPU time is slow, and
-/// nearly all virtual seconds take less real time than this.
+/// The real time that must pass in each virtual second before the guest's CPU time is first measured. The measurement
+/// is slow, and nearly all virtual seconds take less real time than this.
 const FIRST_READING_DELAY: f64 = 0.125;
 
 /// The CPU budget for the current virtual second.
@@ -30,9 +32,9 @@ pub struct Budget {
     end: Duration,
     limit: Duration,
     is_starting: bool,
-    /// The real time at which the CPU time is read next.
+    /// The real time at which the CPU time is next measured.
     next_reading: Instant,
-    /// The CPU time of the guest when counting started.
+    /// The guest's CPU time at the first measurement in this virtual second.
     baseline: Option<Duration>,
 }
 
@@ -58,7 +60,7 @@ impl Budget {
 }
 
 impl Guest {
-    /// Fails if the guest has used up the CPU time of the current virtual second.
+    /// Returns an error if the guest has exceeded its CPU budget for the current virtual second.
     pub(super) fn check_budget(&mut self) -> Result<(), Error> {
         let has_started = self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
         if has_started || self.clock.now() >= self.budget.end {
@@ -72,13 +74,14 @@ impl Guest {
         let Some(remaining) = self.budget.limit.checked_sub(cpu_time) else {
             return Err(Error::Busy { cpu_time });
         };
-        // Postpone the next reading by the remaining budget. A guest runs on one core, so it cannot use
-        // up that budget any sooner.
+        // A guest runs on one core, so it needs at least `remaining` of real time to exhaust its budget. There is no
+        // need to measure again before then.
         self.budget.next_reading = real_now() + remaining;
         Ok(())
     }
 
-    /// Returns the CPU time of the live processes. A compiler that has exited does not count.
+    /// Returns the total CPU time of the guest's live processes. Processes that have exited, such as a compiler, do not
+    /// count.
     fn cpu_time(&self) -> Duration {
         self.processes
             .values()

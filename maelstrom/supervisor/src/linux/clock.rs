@@ -1,4 +1,4 @@
-//! The virtual clocks of a guest. They are in shared memory, so reading them needs no stop.
+//! The virtual clocks of a guest. They are in shared memory, so the guest can read them without a ptrace stop.
 
 use std::io;
 use std::time::Duration;
@@ -11,31 +11,31 @@ use crate::WALL_CLOCK_ORIGIN;
 pub const WALL: usize = 4096;
 pub const MONOTONIC: usize = WALL + 8;
 pub const READS_LEFT: usize = WALL + 16;
-/// The offset of space for arguments that the supervisor passes to a guest's system calls.
+/// The offset of the scratch space, where the supervisor stores arguments for a guest's system calls.
 pub const SCRATCH: usize = 8192;
 
-/// The nanoseconds that each read adds to a clock. Programs use timestamps as unique IDs, often in microseconds, and
-/// .NET doubles a calibration loop until it takes more than one microsecond. A larger tick would put the clocks further
-/// ahead of virtual time.
+/// The number of nanoseconds by which each read advances a clock. It exceeds one microsecond for two reasons: programs
+/// use microsecond timestamps as unique IDs, and .NET keeps doubling a calibration loop until the loop takes more than
+/// one microsecond. A larger tick would put the clocks further ahead of virtual time.
 pub const TICK: i64 = 1100;
 
-/// The number of reads at one instant after which a thread is assumed to spin on the clock, and has
-/// to wait. Handling a message takes tens of reads. A larger number makes such spins slower.
+/// The number of clock reads at one virtual time after which a thread is assumed to be spinning on the clock, and is
+/// delayed. Handling a message takes tens of reads. A larger limit would make such loops slower to simulate.
 const FREE_READS: i64 = 500;
 
-/// Timeouts expire on multiples of this, which is Linux's default timer slack. Timers that are
-/// close together then expire at once, in an order that the seed decides.
+/// Timeouts expire on multiples of this duration, which is Linux's default timer slack. Timers that are close together
+/// therefore expire simultaneously, in an order determined by the seed.
 pub const RESOLUTION: Duration = Duration::from_micros(50);
 
 /// The monotonic clock at virtual time zero. Some runtimes treat a time near zero as "never".
 const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
 
-/// The end of a timeout.
+/// The time at which a timeout expires.
 #[derive(Clone, Copy, Debug)]
 pub enum Deadline {
     /// A virtual time.
     At(Duration),
-    /// A reading of the wall clock. Its virtual time changes with the clock's offset.
+    /// A wall-clock time. The corresponding virtual time depends on the guest's clock offset.
     Wall(Duration),
 }
 
@@ -53,7 +53,7 @@ impl Deadline {
 pub struct Clock {
     pub memory: SharedMemory,
     now: Duration,
-    /// The wall clock at virtual time zero, with its offset.
+    /// The wall-clock time at virtual time zero, including the clock offset.
     wall_origin: Duration,
 }
 
@@ -97,7 +97,7 @@ impl Clock {
         }
     }
 
-    /// Reads the clock `id` as the code in the guest does.
+    /// Reads the clock `id` and advances it by one tick, just like the guest's vDSO replacement.
     pub fn read(&self, id: i32) -> Duration {
         let offset = if is_wall_clock(id) { WALL } else { MONOTONIC };
         let reading = self.memory.load(offset).saturating_add(TICK);
@@ -107,12 +107,12 @@ impl Clock {
         Duration::from_nanos(reading as u64)
     }
 
-    /// Returns the wall clock without advancing it.
+    /// Returns the wall-clock time without advancing the clock.
     pub fn wall(&self) -> Duration {
         Duration::from_nanos(self.memory.load(WALL) as u64)
     }
 
-    /// Returns whether the guest has used up its reads, and grants new ones if so.
+    /// Resets the guest's allowance of clock reads if it is exhausted. Returns whether it was exhausted.
     pub fn take_spinning(&self) -> bool {
         let is_spinning = self.memory.load(READS_LEFT) < 0;
         if is_spinning {

@@ -1,4 +1,4 @@
-//! Copies of a guest's file descriptors, which the supervisor polls to see whether a call would block.
+//! Duplicates of a guest's file descriptors. The supervisor polls them to find out whether a system call would block.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -9,7 +9,7 @@ use rustix::process::PidfdGetfdFlags;
 
 use super::kernel::spawn;
 
-/// A copy of a guest's descriptor. It shares the file position and the status flags.
+/// A duplicate of a guest's descriptor, which shares the file position and the status flags with the original.
 pub struct Descriptor {
     file: OwnedFd,
     pub stat: Stat,
@@ -17,9 +17,9 @@ pub struct Descriptor {
     _barrier: Option<ForkBarrier>,
 }
 
-/// Waits on drop until concurrent forks have finished. A child that another thread forks briefly
-/// inherits every copied descriptor, which would delay the end-of-file that the guest's own `close`
-/// causes.
+/// A guard whose destructor waits until concurrent forks have finished. When another thread forks, the child briefly
+/// inherits every duplicated descriptor. That extra reference would delay the end-of-file after the guest closes its
+/// own descriptor.
 struct ForkBarrier;
 
 impl Drop for ForkBarrier {
@@ -29,7 +29,7 @@ impl Drop for ForkBarrier {
 }
 
 impl Descriptor {
-    /// Copies the descriptor `number` from the process that `pidfd` refers to.
+    /// Duplicates the descriptor `number` of the process that `pidfd` refers to.
     pub fn copy(pidfd: &OwnedFd, number: i32) -> io::Result<Descriptor> {
         let file = rustix::process::pidfd_getfd(pidfd, number, PidfdGetfdFlags::empty())?;
         Descriptor::new(file)
@@ -70,12 +70,13 @@ impl Descriptor {
         Ok(rustix::io::ioctl_fionbio(self, !is_blocking)?)
     }
 
-    /// Returns whether this refers to the file with the status `other`, or to the other end of its pipe.
+    /// Returns whether this descriptor refers to the file that `other` describes. Both ends of a pipe count as the same
+    /// file.
     pub fn is_same_file(&self, other: &Stat) -> bool {
         (self.stat.st_dev, self.stat.st_ino) == (other.st_dev, other.st_ino)
     }
 
-    /// Returns which of `events` have occurred, plus errors and hang-ups.
+    /// Returns the subset of `events` that is ready, plus any error and hang-up flags.
     pub fn poll(&self, events: PollFlags) -> io::Result<PollFlags> {
         let mut files = [PollFd::new(self, events)];
         poll_now(&mut files)?;

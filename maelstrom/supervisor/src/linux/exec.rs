@@ -1,4 +1,4 @@
-//! Prepares the code of a guest: a program after `execve`, and libraries as they are mapped.
+//! Patches a guest's code for simulation. A program is patched after `execve`, and a library when it is mapped.
 
 use std::fs::File;
 use std::io;
@@ -22,7 +22,7 @@ use super::{denied, failed, unsupported};
 /// `std::random_device::_M_getval` of libstdc++. It uses `rdseed`, which cannot be trapped.
 const RANDOM_DEVICE: &str = "_ZNSt13random_device9_M_getvalEv";
 
-/// Returns the path by which a guest can open a file of the supervisor.
+/// Returns a path through which a guest can open one of the supervisor's open files.
 pub fn path_for_guest(file: &File) -> String {
     format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
 }
@@ -73,8 +73,8 @@ impl Guest {
         }
     }
 
-    /// Installs the traps for system calls and for reads of the processor's counter in the first process. Its
-    /// descendants inherit both.
+    /// Makes system calls and reads of the CPU's timestamp counter trap in the guest's first process. Child processes
+    /// inherit both settings.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
         let trap_counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
@@ -94,7 +94,7 @@ impl Guest {
         Ok(injector.finish()?)
     }
 
-    /// Handles an `mmap` of code. If the code is libstdc++, its `random_device` is replaced.
+    /// Handles an executable `mmap`. If it maps libstdc++, the implementation of `random_device` is replaced.
     pub(super) fn map_code(&mut self, id: Id) -> Handled {
         let (tracee, arguments) = self.call_of(id);
         let [_, length, _, flags, number, offset] = arguments;
@@ -119,8 +119,8 @@ impl Guest {
     }
 }
 
-/// Returns the address of the auxiliary vector of a new program. It follows the number of arguments,
-/// the arguments and the environment on the `stack`. Both lists end with a null pointer.
+/// Returns the address of a new program's auxiliary vector. On the initial stack, the vector comes after `argc` and the
+/// null-terminated arrays `argv` and `envp`.
 fn auxiliary_vector(tracee: Tracee, stack: u64) -> io::Result<u64> {
     let [arguments] = tracee.read_words(stack)?;
     let mut address = stack + 8 * (arguments + 2);
@@ -130,7 +130,7 @@ fn auxiliary_vector(tracee: Tracee, stack: u64) -> io::Result<u64> {
     Ok(address + 8)
 }
 
-/// Returns the position of an exported function in the shared library at `path`.
+/// Returns the file offset of an exported function in the shared library at `path`.
 fn file_offset(path: &str, name: &str) -> Option<u64> {
     let mut library = Binary::open(File::open(path).ok()?)?;
     let address = library.functions_named(&[name]).pop()?;
@@ -147,7 +147,8 @@ fn symbol_address(library: &ElfBytes<'_, NativeEndian>, name: &str) -> Option<u6
 
 /// Makes the functions of the vDSO at `base` jump to their replacements in the shared memory.
 fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
-    // The size is not known in advance, so the image grows until it holds the section headers.
+    // The size of the vDSO is not known in advance, so read one page at a time until the image includes the section
+    // headers.
     let mut image = Vec::new();
     let vdso = loop {
         let mut page = [0; 4096];
@@ -169,12 +170,12 @@ fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
     Ok(())
 }
 
-/// Makes a stopped thread perform system calls of the supervisor's choice.
+/// Injects system calls into a stopped thread.
 struct Injector {
     tracee: Tracee,
     saved: Registers,
     code: [u8; arch::CALL_AND_TRAP.len()],
-    /// The signals that arrived meanwhile.
+    /// The signals that arrived during the injected calls. They are sent again afterward.
     deferred: Vec<i32>,
 }
 
@@ -197,7 +198,7 @@ impl Injector {
         })
     }
 
-    /// Returns the result of the call in the guest.
+    /// Executes a system call in the guest, and returns its result.
     fn call(&mut self, call: Sysno, arguments: &[u64]) -> Result<io::Result<u64>, Abort> {
         self.tracee
             .set_registers(self.saved.calling(call, arguments))?;

@@ -1,7 +1,7 @@
-//! The seccomp filter: the system calls that go to the kernel without a stop.
+//! The seccomp filter, which lists the system calls that go straight to the kernel without a ptrace stop.
 //!
-//! These calls do not wait, and do not reveal time, randomness, real IDs or real paths. Every other call stops the
-//! guest, so an unanticipated call never reaches the kernel.
+//! These calls do not block, and do not reveal time, randomness, real IDs or real paths. Every other call traps to the
+//! supervisor, so an unexpected call never reaches the kernel.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -40,11 +40,12 @@ const UNTRACED: &[Sysno] = &[
     setresgid, setgroups, sched_get_priority_min, sched_get_priority_max, clock_getres, exit_group,
 ];
 
-/// The filters of a guest. If a process has both, a call stops if either filter traces it.
+/// The available filters. If a process has installed both, a call is traced if either filter traces it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Filter {
     Standard,
-    /// Standard input is non-blocking, so reading it needs no stop, but changing its flags does.
+    /// The filter for a guest with non-blocking standard input. Reads from standard input are not traced, but access to
+    /// its flags is.
     PolledStdin,
 }
 
@@ -62,13 +63,13 @@ impl Filter {
         let length = program.len() / size_of::<libc::sock_filter>();
         tracee.write_words(header, [length as u64, header + 16])?;
         tracee.write(header + 16, program)?;
-        // The filter is not a sandbox, so it does not need the slow mitigations of one.
+        // The filter is not a sandbox, so opt out of the slow speculative-execution mitigations that seccomp enables.
         let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW | libc::SECCOMP_FILTER_FLAG_TSYNC;
         Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, header])
     }
 }
 
-/// Returns a filter as an array of `struct sock_filter`.
+/// Encodes a filter as an array of `struct sock_filter`.
 fn encode(filter: Filter) -> Vec<u8> {
     let mut bytes = Vec::new();
     for instruction in compile(filter).expect("the rules are valid") {

@@ -1,4 +1,4 @@
-//! The state of one guest, from its start to its end.
+//! The state of one guest, and the implementation of its public methods.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -24,14 +24,15 @@ use super::thread::{Abort, Id, Process, Thread};
 use super::{Shared, denied, failed};
 use crate::Error;
 
-/// The virtual ID of the first process's parent. It is not 1, which would imply that the parent has died.
+/// The virtual ID of the first process's parent. It is not 1, because a process whose parent ID is 1 would conclude
+/// that it has been orphaned.
 pub const OUTSIDE: Id = FIRST_IDS.start - 1;
 
 /// The virtual ID of the process that adopts orphans.
 pub const INIT: Id = 1;
 
-/// The range from which the first virtual ID is sampled. Real IDs end at 2²², so a virtual ID that reaches the kernel
-/// never refers to another process.
+/// The range from which the first virtual ID is sampled. Real IDs never exceed 2²², so a virtual ID that leaks to the
+/// kernel cannot refer to an unrelated process.
 pub const FIRST_IDS: std::ops::Range<Id> = 5_000_000..9_000_000;
 
 pub struct Guest {
@@ -53,12 +54,14 @@ pub struct Guest {
     pub(super) entropy: Xoshiro256PlusPlus,
     /// The source of scheduling decisions.
     pub(super) schedule: Xoshiro256PlusPlus,
-    /// When the guest runs next regardless of its timeouts: it has input, or was suspended.
+    /// The time at which the guest must run even if no timeout expires, because it has new input or its suspension
+    /// ends.
     pub(super) due: Option<Duration>,
-    /// The earliest timeout of its threads and timers.
+    /// The earliest timeout among the guest's threads and timers.
     pub(super) next_timeout: Option<Duration>,
-    /// The number of consecutive runs that ended in a suspension.
+    /// The number of consecutive calls to `run` that ended with the guest being suspended.
     pub(super) suspensions: u32,
+    /// Whether the guest has called `listen` on any socket.
     pub(super) has_listened: bool,
     pub(super) has_created_real_files: bool,
     /// The ports that the guest requested for its sockets, which differ from the real ports.
@@ -155,8 +158,8 @@ impl Guest {
 
     pub fn run(&mut self, now: Duration) -> Result<(), Error> {
         if now > self.clock.now() {
-            // Each instant has its own random sequences. A cold cache can change how much a guest
-            // consumes while it starts, and that must not affect the rest of the run.
+            // Reseed the generators at each new virtual time. A cold cache can change how much randomness a guest
+            // consumes during startup, and that must not affect the rest of the run.
             let key = self.seed ^ (now.as_nanos() as u64).wrapping_mul(0xd134_2543_de82_ef95);
             self.entropy = Xoshiro256PlusPlus::seed_from_u64(key);
             self.schedule = Xoshiro256PlusPlus::seed_from_u64(!key);
@@ -209,12 +212,12 @@ impl Guest {
             .filter_map(|(id, thread)| self.deadline_of(*id, thread))
             .chain(self.timers.deadlines())
             .map(|deadline| self.clock.expiry(deadline));
-        // A suspended guest may have expired timeouts. They are deferred until the suspension ends.
+        // A suspended guest may have timeouts that have already expired. Defer them until the suspension ends.
         self.next_timeout = timeouts.min().filter(|_| self.suspensions == 0);
     }
 
     fn kill(&mut self) {
-        // Being killed by the supervisor is not an exit of the guest.
+        // Preserve the exit status, because a kill by the supervisor must not be reported as the guest's own exit.
         let exit_status = self.exit_status;
         while let Some(thread) = self.threads.values().next() {
             self.end_process(thread.process);
@@ -229,13 +232,13 @@ impl Guest {
         self.threads.get_mut(&id).expect("the thread is alive")
     }
 
-    /// Returns a thread that is stopped at a system call, and the call's arguments.
+    /// Returns the tracee and the system call arguments of a thread that is stopped at a system call.
     pub(super) fn call_of(&self, id: Id) -> (Tracee, [u64; 6]) {
         let thread = &self.threads[&id];
         (thread.tracee, thread.registers.arguments())
     }
 
-    /// Returns a copy of the descriptor `number` of the thread `id`.
+    /// Returns a duplicate of the file descriptor `number` in the process of thread `id`.
     pub(super) fn descriptor(&self, id: Id, number: u64) -> io::Result<Descriptor> {
         let process = &self.processes[&self.threads[&id].process];
         Descriptor::copy(&process.pidfd, number as i32)

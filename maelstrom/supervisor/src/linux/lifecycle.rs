@@ -1,4 +1,4 @@
-//! Creates and ends threads and processes.
+//! Handles the creation and termination of threads and processes.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -14,7 +14,7 @@ use super::preempt::breakpoints::Breakpoints;
 use super::thread::{Abort, Event, Handled, Id, Outcome, Process, Resume, Thread, Wait};
 use super::unsupported;
 
-/// The real time between polls of an `execve` that has to terminate other threads.
+/// The interval, in real time, at which the supervisor polls an `execve` that has to terminate other threads.
 const EXEC_POLL: Duration = Duration::from_micros(100);
 
 impl Guest {
@@ -105,7 +105,7 @@ impl Guest {
         if stop != Stop::Exec {
             return Ok(Outcome::returning(tracee.registers()?.result()));
         }
-        // The thread is now the only one, and has the ID of the process.
+        // The caller is now the only thread of the process, and has taken over the process ID.
         self.threads.retain(|_, thread| thread.process != process);
         self.threads.insert(process, Thread::new(leader, process));
         self.timers.remove_posix_timers(process);
@@ -140,7 +140,7 @@ impl Guest {
                     _ => {}
                 }
             }
-            // Only reaping the leader shows that the process has ended.
+            // The process is known to have exited only once its leader has been reaped.
             if self.processes[&process].status.is_some() {
                 return Err(Abort::Exiting);
             }
@@ -148,7 +148,7 @@ impl Guest {
         }
     }
 
-    /// Handles `exit`, which ends one thread.
+    /// Handles `exit`, which terminates only the calling thread.
     pub(super) fn exit_thread(&mut self, id: Id) -> Handled {
         let Thread {
             tracee,
@@ -166,8 +166,8 @@ impl Guest {
             self.wake_futex(process, exit_futex, u32::MAX, 1);
         }
         if id == process {
-            // The leader stays stopped until it is the last thread, because the descriptors of a
-            // process cannot be copied without it.
+            // Keep the leader stopped until it is the last thread, because the supervisor cannot duplicate the
+            // descriptors of a process whose leader has exited.
             self.thread(id).exit_futex = 0;
             let wait = Wait::new(Event::LastThread, Resume::Proceed).on_signal(None);
             return Ok(Outcome::Wait(wait));
@@ -218,7 +218,7 @@ impl Guest {
         });
     }
 
-    /// Forgets a thread whose real ID is no longer valid.
+    /// Removes a reaped thread, whose real ID is no longer valid. If it led a process, records the exit status.
     pub(super) fn forget_reaped(&mut self, tracee: Tracee, status: ExitStatus) {
         self.threads.retain(|_, thread| thread.tracee != tracee);
         for (id, process) in &mut self.processes {
@@ -239,7 +239,7 @@ impl Guest {
             .collect()
     }
 
-    /// Wakes each waiting thread for which `has_occurred` returns true. It receives the thread's process
+    /// Wakes each blocked thread for which `has_occurred` returns true. The predicate receives the thread's process ID
     /// and the awaited event.
     fn wake_where(&mut self, has_occurred: impl Fn(Id, &Event) -> bool) {
         for thread in self.threads.values_mut() {

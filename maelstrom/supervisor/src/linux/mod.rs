@@ -1,6 +1,6 @@
 //! The supervisor for Linux on x86-64 and aarch64.
 //!
-//! Only `arch` and `kernel` contain `unsafe` code.
+//! Only the modules `arch` and `kernel` contain `unsafe` code.
 
 #[allow(unsafe_code)]
 mod arch;
@@ -37,7 +37,8 @@ use mounts::Mounts;
 use preempt::points::Points;
 use watchdog::Watchdog;
 
-/// The state that a supervisor shares with its guests. `Rc` confines the guests to the thread that traces them.
+/// The state that a supervisor shares with its guests. Holding it in an `Rc` makes a guest `!Send`, which keeps the
+/// guest on the thread that traces it.
 struct Shared {
     watchdog: Watchdog,
     max_computation: Duration,
@@ -51,7 +52,7 @@ pub struct Supervisor(Rc<Shared>);
 
 impl Supervisor {
     pub fn new(max_computation: Duration) -> Result<Supervisor, Error> {
-        // The watchdog starts first, so that it does not inherit the pin.
+        // Start the watchdog thread first, so that it does not inherit this thread's CPU affinity.
         let watchdog = Watchdog::start(max_computation).map_err(failed("start its watchdog"))?;
         let _pin = Pin::to_least_used_core().map_err(failed("pin its thread to a core"))?;
         Ok(Supervisor(Rc::new(Shared {

@@ -1,4 +1,4 @@
-//! The directories that guests see under a fixed name, and the virtual times of the files in them.
+//! Mounted directories, which guests see under a fixed path, and the virtual timestamps of their files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
@@ -40,7 +40,7 @@ impl From<&Stat> for Inode {
     }
 }
 
-/// The timestamps of a file, as readings of a guest's wall clock. Reading a file does not update them.
+/// The timestamps of a file, according to the guest's wall clock. Reading the file does not update them.
 #[derive(Clone, Copy)]
 pub struct Times {
     pub created: Duration,
@@ -68,11 +68,12 @@ struct Mount {
 #[derive(Default)]
 pub struct Mounts {
     mounts: Vec<Mount>,
-    /// The directory for temporary files that guests create in `/tmp`, and the names of those files.
+    /// The directory to which temporary files in `/tmp` are redirected.
     pub temporary: Option<PathBuf>,
+    /// The names of the redirected files.
     diverted: BTreeSet<OsString>,
-    /// Every file in the mounted directories. An entry outlives its file, until a guest creates
-    /// another file with the same inode.
+    /// The timestamps of every file in the mounted directories. When a file is deleted, its entry remains until a guest
+    /// creates another file with the same inode.
     files: BTreeMap<Inode, Times>,
 }
 
@@ -98,14 +99,15 @@ impl Mounts {
         Ok(())
     }
 
-    /// Diverts a temporary file that a guest is about to create, if it is a new name in `/tmp`.
+    /// Redirects a temporary file that a guest is about to create, if the file is directly in `/tmp` and does not exist
+    /// yet.
     pub fn divert(&mut self, path: &Path) {
         if path.parent() == Some(Path::new(TMP)) && path.symlink_metadata().is_err() {
             self.diverted.extend(path.file_name().map(OsStr::to_owned));
         }
     }
 
-    /// Translates a guest's path, if it is in a mounted directory or diverted.
+    /// Translates a guest's path to the real path, if it is in a mounted directory or has been redirected.
     pub fn real_path(&self, path: &Path) -> Option<PathBuf> {
         let name = path
             .strip_prefix(TMP)
@@ -126,7 +128,7 @@ impl Mounts {
             .find_map(|mount| replace_prefix(path, &mount.real, &mount.guest_view))
     }
 
-    /// Returns the times of a file, if it is in a mounted directory.
+    /// Returns the timestamps of a file, if it is in a mounted directory.
     pub fn times(&mut self, file: Inode) -> Option<&mut Times> {
         self.files.get_mut(&file)
     }
@@ -138,8 +140,8 @@ impl Mounts {
         }
     }
 
-    /// Records that the name `path` was added to its directory, or removed. Returns whether that
-    /// directory is mounted.
+    /// Records that `path` was added to or removed from its parent directory. Returns whether that directory is
+    /// mounted.
     pub fn note_entry(&mut self, path: &Path, now: Duration) -> bool {
         let Some(directory) = path.parent().and_then(|parent| parent.metadata().ok()) else {
             return false;
@@ -160,8 +162,8 @@ impl Mounts {
     }
 }
 
-/// Replaces the directory `old` at the start of a path. Unlike [`Path::strip_prefix`], this keeps a
-/// trailing slash or dot, which matters to the kernel.
+/// Replaces the prefix `old` of a path with `new`. Unlike [`Path::strip_prefix`], this keeps a trailing slash or dot,
+/// which matters to the kernel.
 fn replace_prefix(path: &Path, old: &Path, new: &Path) -> Option<PathBuf> {
     let rest = path
         .as_os_str()

@@ -1,4 +1,6 @@
-//! Runs the threads of a guest one at a time, in an order that the seed decides.
+//! Runs the threads of a guest one at a time, in an order determined by the seed.
+//!
+//! A thread's *time slice* lasts from the moment it is scheduled until it yields, blocks or exits.
 
 use std::io;
 use std::time::Duration;
@@ -19,37 +21,39 @@ use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, 
 use super::watchdog::Alarm;
 use crate::Error;
 
-/// The number of thread switches and of output bytes after which a guest is suspended. Threads that
-/// wake each other forever, or print forever, would otherwise stop virtual time.
+/// A guest is suspended after this many context switches, or this many bytes of output, at one virtual time. Otherwise,
+/// threads that keep waking each other or keep printing would prevent virtual time from advancing.
 const MAX_SWITCHES: u32 = 1000;
 const MAX_OUTPUT: usize = 1 << 20;
 
-/// A suspension starts at [`RESOLUTION`] and doubles up to this length. A burst of work is barely
-/// delayed, and a guest that is never idle costs about as much CPU time as in real time.
+/// The longest suspension. Consecutive suspensions start at [`RESOLUTION`] and double up to this length. A burst of
+/// work is therefore barely delayed, and a guest that is never idle uses about as much CPU time as it would without
+/// simulation.
 const MAX_SUSPENSION: Duration = Duration::from_millis(50);
 
-/// A thread that competes with others loses its turn at its next write to a standard stream with probability 1/N, where
-/// N is this number. That exposes races around logging and sending. Each such preemption costs several stops, because
-/// those writes are not traced otherwise.
+/// If several threads are runnable, the scheduled thread is preempted at its next write to a standard stream with
+/// probability 1/N, where N is this number. This exposes races around logging and sending. Each such preemption costs
+/// several ptrace stops, because these writes are not normally traced.
 const PREEMPTION_ODDS: u32 = 4;
 
-/// The number of times that a thread may poll or yield without waiting. Event loops do so a few
-/// times per message. A thread that exceeds it is in a busy loop, and waits at each further poll.
+/// The number of times that a thread may poll or yield without blocking. Event loops do so a few times per message. A
+/// thread that exceeds this limit is considered to be in a busy loop, and is delayed at each further poll.
 const FREE_POLLS: u32 = 64;
 
-/// The longest wait of a busy loop. A longer wait would delay the loop's timers noticeably.
+/// The longest delay per iteration of a busy loop. A longer delay would make the loop's timers noticeably late.
 const MAX_BUSY_WAIT: Duration = Duration::from_millis(1);
 
-/// The result with which an interrupted call asks the kernel to fail or restart it.
+/// The kernel-internal error code of an interrupted system call. The kernel then either fails the call with `EINTR` or
+/// restarts it.
 const ERESTARTSYS: i64 = 512;
 
-/// The state of one thread's turn.
+/// The state of the running thread's time slice.
 struct Turn {
-    /// Whether the turn ends at the thread's next write to a standard stream.
+    /// Whether the time slice ends at the thread's next write to a standard stream.
     yields_at_write: bool,
     /// Whether the thread has filled an output pipe. The pipes are then drained before each write.
     has_filled_pipe: bool,
-    /// The bytes of output that were buffered when the turn began.
+    /// The number of output bytes that were buffered when the time slice began.
     buffered: usize,
     chances: PauseChances,
     /// The standard stream that the kernel is writing to, if the thread may be paused afterwards.
@@ -58,7 +62,7 @@ struct Turn {
 }
 
 impl Thread {
-    /// Returns whether the thread has polled or yielded too often without waiting.
+    /// Returns whether the thread has polled or yielded too often without blocking.
     pub(super) fn is_in_busy_loop(&self) -> bool {
         self.idle_polls >= FREE_POLLS
     }
@@ -82,8 +86,8 @@ impl Guest {
             }
             let is_alone = runnable.len() == 1;
             self.let_others_overtake(&mut runnable);
-            // Only a real choice consumes randomness, so that work without competition, such as
-            // filling a cache, does not change later choices.
+            // Consume randomness only if several threads are runnable, so that single-threaded work, such as filling a
+            // cache, does not affect later scheduling decisions.
             let ((id, resume), yields_at_write) = match runnable[..] {
                 [only] => (only, false),
                 _ => (
@@ -97,7 +101,7 @@ impl Guest {
         Ok(())
     }
 
-    /// Moves data through the standard streams, and returns the threads that can continue now.
+    /// Transfers pending input and output, and returns the threads that can run now.
     fn runnable(&mut self) -> io::Result<Vec<(Id, Resume)>> {
         self.streams.feed();
         let with_ready_files = self.poll_files()?;
@@ -116,9 +120,8 @@ impl Guest {
             };
             runnable.extend(resume.map(|resume| (*id, resume)));
         }
-        // Linux gives a process's signal to its first thread if it can, and Python relies on that. Here
-        // the kernel delivers the signal to whichever thread runs next, so run the first thread before
-        // the others.
+        // Linux delivers a process-directed signal to the main thread if possible, and Python relies on that. Under the
+        // supervisor, the signal goes to whichever thread runs next, so run the main thread first.
         for (id, process) in &mut self.processes {
             if std::mem::take(&mut process.has_new_signal)
                 && let Some(leader) = runnable.iter().find(|(thread, _)| thread == id)
@@ -129,7 +132,7 @@ impl Guest {
         Ok(runnable)
     }
 
-    /// Collects output, and returns the waiting threads that have a ready descriptor.
+    /// Collects output, and returns the blocked threads for which an awaited descriptor is ready.
     fn poll_files(&mut self) -> io::Result<Vec<Id>> {
         let outputs = &self.streams.outputs;
         let mut files = Vec::with_capacity(8);
@@ -165,7 +168,7 @@ impl Guest {
         Ok(owners)
     }
 
-    /// Runs a thread until it yields, waits or ends.
+    /// Runs a thread until it yields, blocks or exits.
     fn run_thread(
         &mut self,
         id: Id,
@@ -212,7 +215,7 @@ impl Guest {
         Ok(())
     }
 
-    /// Continues a thread, and handles its next stop.
+    /// Resumes a thread, and handles its next ptrace stop.
     fn step(&mut self, id: Id, resume: Resume, turn: &mut Turn) -> Handled {
         let thread = self.thread(id);
         let (tracee, process, registers) = (thread.tracee, thread.process, thread.registers);
@@ -297,10 +300,11 @@ impl Guest {
         }
     }
 
-    /// Returns an outcome if the turn ends before a write to a standard stream. The decision does not depend on the
-    /// size of the pipes, because they are full long before [`MAX_OUTPUT`].
+    /// Decides whether the time slice ends before a write to a standard stream, and returns the outcome if so. The
+    /// decision does not depend on the pipe capacity, because the pipes fill up long before [`MAX_OUTPUT`] is reached.
     fn before_write(&mut self, id: Id, stream: u64, turn: &mut Turn) -> Option<Outcome> {
-        // Drain the pipes first. A write to a full pipe is restarted, which would give it a second chance of a pause.
+        // Drain the pipes first. A write to a full pipe is restarted, so the thread could be paused twice at the same
+        // write.
         if turn.has_filled_pipe || turn.chances.any_remain() {
             self.streams.drain();
         }
@@ -353,8 +357,8 @@ impl Guest {
         }
     }
 
-    /// Has the kernel perform `call` in place of the thread's current call, and returns its result.
-    /// The call must not block. The thread must then continue with `Return` or `Restart`.
+    /// Executes `call` in place of the thread's current system call, and returns the result. `call` must not block.
+    /// Afterward, the thread must be resumed with `Resume::Return` or `Resume::Restart`.
     pub(super) fn perform(&mut self, id: Id, call: Sysno, arguments: &[u64]) -> Result<i64, Abort> {
         let thread = self.thread(id);
         let tracee = thread.tracee;
@@ -363,7 +367,7 @@ impl Guest {
         Ok(tracee.registers()?.result())
     }
 
-    /// Has the kernel perform an additional call after [`perform`](Guest::perform).
+    /// Executes another system call in the same thread after [`perform`](Guest::perform).
     pub(super) fn perform_another(
         &mut self,
         id: Id,
@@ -378,7 +382,7 @@ impl Guest {
         self.perform(id, call, arguments)
     }
 
-    /// Runs a thread that is inside a system call to the exit of that call.
+    /// Resumes a thread that is inside a system call, and stops it again when the call returns.
     pub(super) fn finish_call(&mut self, tracee: Tracee) -> Result<(), Abort> {
         loop {
             tracee.resume_to_call(0)?;
@@ -388,13 +392,13 @@ impl Guest {
         }
     }
 
-    /// Makes a thread wait at its own request, which shows that it is not in a busy loop.
+    /// Blocks a thread that has made a blocking call. Such a thread is not in a busy loop, so its poll count is reset.
     pub(super) fn block(&mut self, id: Id, wait: Wait) -> Handled {
         self.thread(id).idle_polls = 0;
         Ok(Outcome::Wait(wait))
     }
 
-    /// Counts a poll or yield. Returns how long the thread has to wait if it is in a busy loop.
+    /// Records a poll or yield. If the thread is in a busy loop, returns how long to delay it.
     pub(super) fn busy_wait(&mut self, id: Id) -> Option<Duration> {
         let thread = self.thread(id);
         thread.idle_polls = thread.idle_polls.saturating_add(1);
@@ -402,7 +406,8 @@ impl Guest {
         Some((RESOLUTION / 8 * excess).min(MAX_BUSY_WAIT))
     }
 
-    /// Lets other threads run, and lets time pass if the thread does so in a busy loop.
+    /// Lets other threads run. If the thread is yielding in a busy loop, it is also delayed so that virtual time
+    /// advances.
     pub(super) fn yield_now(&mut self, id: Id, resume: Resume) -> Handled {
         Ok(match self.busy_wait(id) {
             Some(length) => self.delay(length, resume),
@@ -410,7 +415,7 @@ impl Guest {
         })
     }
 
-    /// Delays a thread in a call that does not normally wait. Signals do not interrupt the delay.
+    /// Delays a thread in a call that does not normally block. Signals do not interrupt the delay.
     pub(super) fn delay(&self, length: Duration, resume: Resume) -> Outcome {
         let wait = Wait::new(Event::Never, resume)
             .until(Some(self.clock.after(length)), resume)

@@ -1,7 +1,8 @@
 //! The pipes of a guest's standard streams.
 //!
-//! Standard input has the same size as the pipes that the guest creates. The two outputs keep the kernel's default
-//! size, which is faster. A guest cannot observe that size, because a full output is drained immediately.
+//! The stdin pipe is shrunk to the same capacity as the pipes that the guest creates. The stdout and stderr pipes keep
+//! the kernel's larger default capacity, which is faster. A guest cannot observe that capacity, because a full output
+//! pipe is drained immediately.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
@@ -14,7 +15,7 @@ use rustix::fs::Stat;
 use super::descriptor::Descriptor;
 use super::kernel::pipe;
 
-/// The default capacity of a pipe in bytes, so that one read empties it.
+/// The default capacity of a pipe in bytes. A single read of this size empties the pipe.
 const PIPE_CAPACITY: usize = 64 * 1024;
 
 pub struct Streams {
@@ -65,24 +66,24 @@ impl Streams {
         }
     }
 
-    /// Returns whether no input is waiting, either here or in the pipe.
+    /// Returns whether the guest has read all input, so that both the buffer and the pipe are empty.
     pub fn is_stdin_empty(&self) -> bool {
         self.input.is_empty() && rustix::io::ioctl_fionread(&self.stdin) == Ok(0)
     }
 
-    /// Empties the pipes of both outputs.
+    /// Drains the stdout and stderr pipes into their buffers.
     pub fn drain(&mut self) {
         self.outputs.iter_mut().for_each(Output::drain);
     }
 
-    /// Returns the output whose pipe `file` writes to.
+    /// Returns the output stream that `file` refers to, if any.
     pub fn output_of(&mut self, file: &Descriptor) -> Option<&mut Output> {
         self.outputs
             .iter_mut()
             .find(|output| file.is_same_file(&output.stat))
     }
 
-    /// Returns whether `file` reads from the pipe of standard input.
+    /// Returns whether `file` refers to the stdin pipe.
     pub fn is_stdin(&self, file: &Descriptor) -> bool {
         rustix::fs::fstat(&self.stdin).is_ok_and(|stat| file.is_same_file(&stat))
     }

@@ -1,4 +1,4 @@
-//! The threads and processes of a guest, and what a thread can wait for.
+//! The threads and processes of a guest, and the events that a thread can wait for.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -21,14 +21,14 @@ use crate::Error;
 pub type Id = i32;
 
 pub struct Process {
-    /// The first thread, whose real ID is the process ID.
+    /// The main thread, whose real ID is the real process ID.
     pub leader: Tracee,
     pub pidfd: OwnedFd,
     pub parent: Id,
     pub group: Id,
-    /// Set from the end of the process until its parent has waited for it.
+    /// The exit status, if the process has exited but its parent has not waited for it yet.
     pub status: Option<ExitStatus>,
-    /// The addresses of the system calls that were checked for a fast path.
+    /// The addresses of the system call instructions that have already been considered for a fast path.
     pub examined_calls: BTreeSet<u64>,
     pub breakpoints: Breakpoints,
     /// Whether a signal was sent to the process since the scheduler last chose a thread.
@@ -38,17 +38,18 @@ pub struct Process {
 pub struct Thread {
     pub tracee: Tracee,
     pub process: Id,
-    /// The registers at the entry of its current system call.
+    /// The registers on entry to the thread's current system call.
     pub registers: Registers,
     pub state: State,
     pub signals: Pending,
-    /// The address of the futex that the kernel clears when the thread ends.
+    /// The address of the futex that the kernel clears when the thread exits.
     pub exit_futex: u64,
-    /// How often it has polled or yielded since it last waited.
+    /// The number of times that the thread has polled or yielded since it last blocked.
     pub idle_polls: u32,
-    /// The number of bytes that its current `write` has already transferred.
+    /// The number of bytes that the thread's current `write` has already transferred.
     pub written: usize,
-    /// Both ends of the named pipe that it is opening, once its peer has arrived.
+    /// A read-write descriptor for the named pipe that the thread is opening. It is set once another thread opens the
+    /// opposite end.
     pub fifo: Option<Descriptor>,
     pub pause: Option<Pause>,
 }
@@ -76,7 +77,7 @@ impl Thread {
         }
     }
 
-    /// Returns whether the thread waits until it can write to a descriptor.
+    /// Returns whether the thread is waiting for a descriptor to become writable.
     pub fn is_waiting_to_write(&self) -> bool {
         matches!(self.wait().map(|wait| &wait.event), Some(Event::Files(files))
             if files.iter().any(|(_, events)| events.contains(PollFlags::OUT)))
@@ -104,10 +105,10 @@ pub enum State {
     Waiting(Wait),
 }
 
-/// How a stopped thread continues.
+/// The way in which a stopped thread is resumed.
 #[derive(Clone, Copy)]
 pub enum Resume {
-    /// The kernel performs the thread's system call, if it is at one.
+    /// The thread continues unchanged. If it is entering a system call, the kernel executes that call.
     Proceed,
     /// The system call returns this result.
     Return(i64),
@@ -115,21 +116,22 @@ pub enum Resume {
     Retry,
     /// The thread executes its system call instruction again.
     Restart,
-    /// A sleep fails with `EINTR`, and stores the time until its `end` at `address`.
+    /// The thread's sleep fails with `EINTR`. The time remaining until `end` is written to `address`.
     InterruptSleep { end: Duration, address: u64 },
-    /// The call is not performed. A signal makes it fail or restart, depending on the handler's flags.
+    /// A signal interrupts the call before it is executed. The call fails or restarts, depending on the flags of the
+    /// signal handler.
     Interrupt,
-    /// Like `Interrupt`, for a call that the kernel has already performed without success.
+    /// Like `Interrupt`, but for a call that the kernel has already attempted without success.
     InterruptPerformed,
-    /// A `select` reports the descriptors that are ready now, and the time until its `end`.
+    /// The thread's `select` returns the descriptors that are ready now, and the time remaining until `end`.
     FinishSelect { end: Option<Duration> },
-    /// The kernel interrupts a `select`, which then stores the time until its `end`.
+    /// The kernel interrupts the thread's `select`, which reports the time remaining until `end`.
     InterruptSelect { end: Duration },
     /// The kernel completes a `clone`, whose result is replaced by this virtual ID.
     FinishClone(Id),
-    /// The thread executes the instruction that the breakpoint at this address replaces.
+    /// The thread executes the original instruction under the breakpoint at this address.
     PassBreakpoint(u64),
-    /// The thread continues a spin loop, at whichever instruction the watchdog has interrupted it.
+    /// The thread resumes a spin loop at the arbitrary instruction where the watchdog interrupted it.
     Spin,
 }
 
@@ -139,7 +141,8 @@ impl Resume {
     }
 }
 
-/// A wait, and how the thread continues after each of the three ways in which it can end.
+/// The state of a blocked thread. The wait ends with the awaited event, a timeout or a signal, and the thread can be
+/// resumed differently in each case.
 pub struct Wait {
     pub event: Event,
     pub on_event: Resume,
@@ -153,7 +156,7 @@ pub struct Wait {
 }
 
 impl Wait {
-    /// Returns a wait that only `event` or a signal ends.
+    /// Returns a wait without a deadline, which ends when `event` occurs or a signal arrives.
     pub fn new(event: Event, on_event: Resume) -> Wait {
         Wait {
             event,
@@ -196,9 +199,9 @@ pub enum Event {
     /// Another thread opens the other end of a named pipe.
     FifoPeer(FifoEnd),
     ChildExit,
-    /// All other threads of the process have ended.
+    /// All other threads of the process have exited.
     LastThread,
-    /// This child of a `vfork` executes a program or ends.
+    /// The `vfork` child with this ID calls `execve` or exits.
     VforkDone(Id),
 }
 
@@ -210,16 +213,16 @@ pub struct FifoEnd {
 #[derive(Clone, Copy)]
 pub struct Futex {
     pub address: u64,
-    /// The value of the word when the wait began.
+    /// The value of the futex word when the wait began.
     pub value: i32,
     pub bitset: u32,
-    /// Whether other processes may wake it.
+    /// Whether other processes may wake the waiter.
     pub is_shared: bool,
-    /// The position in the queue. Like Linux, the supervisor wakes waiters in FIFO order.
+    /// Orders the waiters in the queue. Like Linux, the supervisor wakes them in FIFO order.
     pub ticket: u64,
 }
 
-/// The result of handling a stop.
+/// The result of handling a ptrace stop.
 pub enum Outcome {
     /// The thread keeps running.
     Continue(Resume),
@@ -238,7 +241,7 @@ impl Outcome {
     }
 }
 
-/// Why handling a stop ended early.
+/// The reason why the handler of a ptrace stop returned early.
 pub enum Abort {
     /// The guest's system call fails with this `errno`.
     Errno(i32),

@@ -1,7 +1,11 @@
 //! Interrupts a running thread that does not return control to the supervisor.
 //!
-//! The supervisor waits for a guest without a timeout. A second thread samples that wait, and sends
-//! the guest a `SIGSTOP`, which the supervisor intercepts.
+//! The supervisor waits for the next ptrace stop of a guest without a timeout. The watchdog runs on a separate thread
+//! and periodically samples the running guest thread. To interrupt that thread, the watchdog sends it a `SIGSTOP`,
+//! which the supervisor intercepts.
+//!
+//! A *step* lasts from resuming a guest thread until its next ptrace stop. An *instant* is one call to `Guest::run`,
+//! during which virtual time does not advance.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,12 +17,12 @@ use syscalls::Sysno;
 
 use super::kernel::tracee::{Stop, Tracee};
 
-/// The limit on CPU time at one virtual instant, as a multiple of the limit without a stop. It catches a guest that
-/// spins even though it stops. It includes the supervisor's time, which dominates in a loop of system calls.
+/// The CPU time limit per instant, as a multiple of the limit per step. This catches a guest that spins while making
+/// system calls. The supervisor's own CPU time counts toward the limit, because it dominates in such a loop.
 const INSTANT_LIMIT_FACTOR: u32 = 2;
 
-/// The CPU time without a stop after which a thread is sampled, if sampling is enabled. The kernel counts CPU time in
-/// steps of 10 ms, and handlers take far less.
+/// The CPU time in one step after which [`Alarm::Computing`] is raised, if that alarm is enabled. The kernel counts CPU
+/// time in units of 10 ms, and a message handler takes far less.
 const SAMPLED_COMPUTATION: Duration = Duration::from_millis(20);
 
 /// The real time for which a thread may sleep in one system call.
@@ -34,17 +38,19 @@ const MIN_INTERVAL: Duration = Duration::from_micros(200);
 pub enum Alarm {
     /// An untraced `write` waits for room in a pipe.
     FullPipe,
-    /// The thread may be spinning on a lock.
+    /// The thread has been running for a while, and might be spinning on a lock.
     Computing,
+    /// The thread has used this much CPU time, which exceeds the limit.
     Spin(Duration),
+    /// The thread has been asleep in a system call for too long.
     Blocked,
 }
 
 #[derive(Default)]
 struct WatchState {
-    /// The thread that the supervisor waits for.
+    /// The guest thread that is currently running.
     running: Option<Tracee>,
-    /// Counters of the supervisor's waits, and of its calls of `Guest::run`.
+    /// The sequence numbers of the current step and the current instant.
     step: u64,
     instant: u64,
     samples_computation: bool,
@@ -58,7 +64,7 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// Starts a watchdog for threads that may use `max_computation` of CPU time without a stop.
+    /// Starts a watchdog that allows a thread `max_computation` of CPU time per step.
     pub fn start(max_computation: Duration) -> io::Result<Watchdog> {
         let state = Arc::default();
         let shared = Arc::clone(&state);
@@ -110,7 +116,7 @@ fn lock(state: &Mutex<WatchState>) -> MutexGuard<'_, WatchState> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Samples until the watchdog is dropped. `supervisor` is the `/proc` directory of its owner.
+/// Takes samples until the watchdog is dropped. `supervisor` is the `/proc` directory of the supervisor's thread.
 fn watch(state: &Mutex<WatchState>, supervisor: &Path, max_computation: Duration) {
     let mut sampler = Sampler::default();
     let mut interval = MAX_INTERVAL;
@@ -194,14 +200,14 @@ impl Sampler {
     }
 }
 
-/// Returns the CPU time of the process with this directory in `/proc`.
+/// Returns the CPU time of a process, given its directory in `/proc`.
 pub fn cpu_time(process: &Path) -> Option<Duration> {
     Usage::of(process).map(|usage| usage.cpu_time)
 }
 
 struct Usage {
     cpu_time: Duration,
-    /// Whether the thread sleeps interruptibly. Waiting for a disk or for a core does not count.
+    /// Whether the thread is in an interruptible sleep. Waiting for disk I/O or for a CPU does not count.
     is_sleeping: bool,
 }
 

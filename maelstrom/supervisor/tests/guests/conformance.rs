@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use crate::{Directory, calls_program, can_trace, compile, mounted_output};
 
-/// An ID that no user is likely to have.
+/// A user ID that is unlikely to be in use.
 const OTHER_USER: u32 = 54_321;
 
 static PROGRAMS: LazyLock<[PathBuf; 3]> = LazyLock::new(|| {
@@ -66,7 +66,8 @@ fn waits_and_timers_conform() {
     assert_conforms(&PROGRAMS[2]);
 }
 
-/// Root is exempt from permissions and limits, so root runs the tests once more as another user.
+/// Root is exempt from permission checks and resource limits, so when run as root, this test repeats the affected tests
+/// as an unprivileged user.
 #[test]
 fn tests_pass_without_privileges() {
     if !can_trace() {

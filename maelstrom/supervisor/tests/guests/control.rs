@@ -77,7 +77,7 @@ fn endless_output_lets_time_pass() {
     assert!(guest.next_wake().unwrap() > Duration::ZERO);
 }
 
-/// Runs a case of `calls.c` with a sixteenth of the usual limits on CPU time.
+/// Runs a test case in `calls.c` with one sixteenth of the default CPU time limits.
 fn finish_with_low_limits(name: &str) -> Result<String, Error> {
     let supervisor = Supervisor::with_max_computation(Duration::from_millis(250))?;
     finish(&mut supervisor.start(case(name), 0, Duration::ZERO)?)
@@ -124,7 +124,7 @@ fn refused_call_is_recorded() {
     assert_eq!(guest.refused_calls(), ["io_uring_setup"]);
 }
 
-/// Prints the real id of a grandchild in its own session, which then waits for input.
+/// A script that starts a process in a new session. That process prints its real ID, and then waits for input.
 const DETACHED: &str = "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
 
 fn is_running(id: &str) -> bool {

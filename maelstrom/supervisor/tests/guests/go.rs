@@ -1,4 +1,4 @@
-//! Tests that Go programs need few stops, and cannot observe the optimizations.
+//! Tests that the Go optimizations reduce the number of ptrace stops, and are invisible to the program.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,7 +11,7 @@ use crate::{can_trace, compile, is_installed, shell, start};
 
 const STEP: Duration = Duration::from_millis(250);
 
-/// The deadline for echoing a line. It is far shorter than an extended sleep of the monitor.
+/// The time limit for echoing a line. It is far shorter than the extended sleep of the Go runtime's monitor thread.
 const REPLY_DEADLINE: Duration = Duration::from_millis(150);
 
 fn program() -> Option<&'static Path> {
@@ -27,7 +27,7 @@ fn output_until(guest: &mut Guest, end: Duration) -> String {
     String::from_utf8(guest.take_stdout()).unwrap()
 }
 
-/// Asserts that a command copies its input line by line, and returns the number of stops per line.
+/// Asserts that a command echoes its input line by line, and returns the number of ptrace stops per line.
 fn stops_per_line(command: Command) -> f64 {
     const LINES: u32 = 40;
     let name = format!("{command:?}");
@@ -62,7 +62,7 @@ fn reading_os_stdin_takes_less_than_half_the_stops_of_a_blocking_read() {
     let Some(program) = program() else { return };
     let polled = stops_per_line(case(program, "stdin"));
     let wrapped = stops_per_line(shell(&format!("exec {program:?} stdin")));
-    // On aarch64, Go 1.19 does not find the vDSO, and stops for each read of the clock.
+    // On aarch64, Go 1.19 does not find the vDSO, so each clock read causes a stop.
     assert!(polled < 2.0 || cfg!(target_arch = "aarch64"), "{polled}");
     assert!(wrapped > 2.0 * polled, "{wrapped}, {polled}");
 }

@@ -23,8 +23,8 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Guest, Supervisor};
 
-/// Reports a skipped test to `make test`, as `eddy_bench::skip` does. That crate depends on this
-/// one, and takes far longer to compile.
+/// Reports a skipped test to `make test`. This duplicates `eddy_bench::skip`, because `eddy_bench` depends on this
+/// crate and takes far longer to compile.
 fn report_skip(reason: &str) {
     let report = format!("{}: {reason}\n", std::thread::current().name().unwrap());
     // The test harness captures `eprint`, but not a direct write.
@@ -62,7 +62,7 @@ fn source(name: &str) -> PathBuf {
         .join(name)
 }
 
-/// Compiles a program with a command that takes `-o`, and returns the executable.
+/// Compiles a test program, and returns the path of the executable. The compiler must accept `-o`.
 ///
 /// On a machine without compilers, `EDDY_GUESTS` names a directory of prebuilt programs, such as `calls-c`.
 fn compile(compiler: &[&str], name: &str) -> PathBuf {
@@ -109,7 +109,7 @@ fn calls_program() -> &'static Path {
     &PROGRAM
 }
 
-/// Returns the command that runs a case of `calls.c`.
+/// Returns the command that runs the named test case in `calls.c`.
 fn case(name: &str) -> Command {
     let mut command = Command::new(calls_program());
     command.arg(name);
@@ -122,7 +122,7 @@ fn shell(script: &str) -> Command {
     command
 }
 
-/// Returns a supervisor whose limits on CPU time hold even on an emulated processor.
+/// Returns a supervisor whose CPU time limits are high enough even for an emulated processor.
 fn supervisor() -> Supervisor {
     Supervisor::with_max_computation(Duration::from_secs(60)).unwrap()
 }
@@ -131,7 +131,7 @@ fn start(command: Command, seed: u64) -> Guest {
     supervisor().start(command, seed, Duration::ZERO).unwrap()
 }
 
-/// Runs a guest until it ends or waits only for input, and returns its standard output.
+/// Runs a guest until it exits or waits only for input, and returns its standard output.
 fn finish(guest: &mut Guest) -> Result<String, Error> {
     while let Some(now) = guest.next_wake() {
         guest.run(now)?;
@@ -139,12 +139,12 @@ fn finish(guest: &mut Guest) -> Result<String, Error> {
     Ok(String::from_utf8(guest.take_stdout()).unwrap())
 }
 
-/// Returns the standard output of a command that has to succeed.
+/// Runs a command under the supervisor, asserts that it succeeds, and returns its standard output.
 fn output(command: Command, seed: u64) -> String {
     output_of(start(command, seed))
 }
 
-/// Returns the standard output of a command that sees `directory` as `/mounted`.
+/// Runs a command with `directory` mounted at `/mounted`, and returns its standard output.
 fn mounted_output(command: Command, directory: &Directory, seed: u64) -> String {
     let supervisor = supervisor();
     supervisor

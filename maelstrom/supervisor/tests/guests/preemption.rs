@@ -9,20 +9,20 @@ use crate::{can_trace, compile, is_installed, supervisor};
 
 const REQUESTS: u32 = 100;
 
-/// The time between requests. Without pauses, each is answered long before the next one arrives.
+/// The interval between requests. Without preemption, each request is answered long before the next one arrives.
 const GAP: Duration = Duration::from_millis(4);
 
-/// The time in which the last request has to be answered.
+/// The time limit for answering the last request.
 const REPLY_DEADLINE: Duration = Duration::from_millis(40);
 
 /// The maximum number of seeds to try. A race usually appears within a few seeds, which ends the search.
 const SEEDS: u64 = 100;
 
-/// One of the `races` programs, and the name of a test case in it.
+/// The path of one of the `races` programs, and the name of a test case in that program.
 struct Case<'a>(&'a Path, &'a str);
 
 impl Case<'_> {
-    /// Sends the requests, and returns the answers.
+    /// Sends the requests, and returns the replies.
     fn answers(&self, seed: u64, preempts: bool) -> String {
         let mut command = Command::new(self.0);
         command.arg(self.1);
@@ -59,8 +59,8 @@ impl Case<'_> {
         );
     }
 
-    /// Tries seeds until the answers show that handlers overlapped, and asserts that the answers are correct for each.
-    /// Returns the last seed and its answers.
+    /// Tries seeds until the replies show that handlers overlapped, and asserts that the replies are correct for each
+    /// seed. Returns the last seed and its replies.
     fn assert_correct_until(&self, shows_overlap: fn(&str) -> bool) -> (u64, String) {
         (1..=SEEDS)
             .map(|seed| (seed, self.answers(seed, true)))
@@ -84,7 +84,7 @@ fn has_each_number_once(answers: &str) -> bool {
     numbers.into_iter().eq(1..=REQUESTS)
 }
 
-/// Returns the Go program, which has no symbol table.
+/// Returns the path of the Go test program, which is built without a symbol table.
 fn go_program() -> Option<&'static Path> {
     static PROGRAM: LazyLock<PathBuf> =
         LazyLock::new(|| compile(&["go", "build", "-ldflags=-s -w"], "races.go"));

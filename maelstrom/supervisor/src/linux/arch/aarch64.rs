@@ -11,13 +11,13 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 
-/// The address of the shared memory in every guest process. Go's code starts at 64 KiB, so there is no
-/// room below programs. The address is above the JVM's compressed heap, below the shadow memory of
-/// AddressSanitizer and Go's heap, and valid with 39-bit addresses and with pages of any size.
+/// The address of the shared memory in every guest process. It cannot be below the program, because Go's code starts at
+/// 64 KiB. This address is above the JVM's compressed heap, and below both Go's heap and the shadow memory of
+/// AddressSanitizer. It is valid in a 39-bit address space and with any page size.
 pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
 
-/// Whether every kernel can make a read of the processor's counter raise `SIGSEGV`. On aarch64, that
-/// requires Linux 6.12.
+/// Whether all kernel versions can make a read of the timestamp counter raise `SIGSEGV`. On aarch64, this requires
+/// Linux 6.12.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
 
 /// The bits of `AT_HWCAP2` that a guest must not see: `HWCAP2_RNG`, because `rndr` cannot be trapped.
@@ -25,7 +25,7 @@ pub const HIDDEN_HWCAP2: u64 = 1 << 16;
 
 pub const FSTATAT: Sysno = Sysno::fstatat;
 
-/// The harmless system calls that only this architecture has.
+/// The architecture-specific system calls that do not have to be traced.
 pub const UNTRACED: &[Sysno] = &[];
 
 /// `brk #0`: stops the thread with `SIGTRAP`.
@@ -47,7 +47,7 @@ pub const VDSO_FUNCTIONS: [&str; 3] = [
 /// The number of functions in the code below.
 pub(super) const FUNCTIONS: usize = VDSO_FUNCTIONS.len();
 
-/// The register set with the number of the system call that the kernel performs.
+/// The register set that holds the number of the current system call.
 const NT_ARM_SYSTEM_CALL: i32 = 0x404;
 
 /// The size of every instruction, in bytes.
@@ -123,8 +123,8 @@ pub fn old_call(_: Sysno) -> Option<OldCall> {
 
 /// The registers of a stopped thread.
 ///
-/// At the entry and the exit of a system call, the kernel shows a flag in `x7` and ignores writes to it.
-/// Registers that were read at such a stop must not be written at any other kind of stop.
+/// At system call entry and exit stops, the kernel reports a flag in `x7` and ignores writes to that register.
+/// Registers that were read at such a stop must therefore not be written back at any other kind of stop.
 #[derive(Clone, Copy)]
 pub struct Registers {
     /// The register set `NT_PRSTATUS`.
@@ -134,7 +134,7 @@ pub struct Registers {
 }
 
 impl Registers {
-    /// Returns the type and the value of an additional register set that has to be written.
+    /// Returns the type and the value of any register set that has to be written in addition to the general registers.
     pub fn extra_register_set(&self) -> Option<(i32, i32)> {
         let number = if self.is_outside_call {
             -1
@@ -179,14 +179,14 @@ impl Registers {
         Ok(self.general.regs[30])
     }
 
-    /// Returns registers that continue at `address`, for a thread that is not in a system call.
+    /// Sets the registers to continue execution at `address`. The thread must not be in a system call.
     pub fn with_jump_to(mut self, address: u64) -> Registers {
         self.general.pc = address;
         self.is_outside_call = true;
         self
     }
 
-    /// Returns registers that perform this system call. Missing arguments are zero.
+    /// Sets the registers to make this system call. Missing arguments are zero.
     pub fn calling(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         self.general.regs[..6].fill(0);
         self.general.regs[..arguments.len()].copy_from_slice(arguments);
@@ -195,19 +195,19 @@ impl Registers {
         self
     }
 
-    /// Returns registers at the exit of the current system call, which the kernel may restart.
+    /// Sets the result of the current system call. The kernel may still restart the call.
     pub fn with_result(mut self, result: i64) -> Registers {
         self.general.regs[0] = result as u64;
         self
     }
 
-    /// Returns registers that skip the current system call, or replace its result.
+    /// Sets the registers to return `result` from the current system call, skipping the call if it has not run yet.
     pub fn returning(mut self, result: i64) -> Registers {
         self.is_outside_call = true;
         self.with_result(result)
     }
 
-    /// Returns registers that execute the current `svc` instruction again.
+    /// Sets the registers to execute the current `svc` instruction again.
     pub fn restarting(mut self) -> Registers {
         self.general.pc -= INSTRUCTION;
         self.is_outside_call = true;
@@ -227,7 +227,7 @@ impl Registers {
             MRS_CNTVCT | MRS_CNTVCTSS => counter,
             _ => return None,
         };
-        // Number 31 is the zero register.
+        // Register 31 is the zero register, which ignores writes.
         if let Some(target) = self.general.regs.get_mut((instruction & TARGET) as usize) {
             *target = value;
         }

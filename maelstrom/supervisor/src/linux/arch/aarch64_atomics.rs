@@ -1,6 +1,6 @@
 //! Finds the atomic instructions in aarch64 code.
 
-/// The bits that identify a kind of instruction, and their value.
+/// Matches a kind of instruction. The fields are a bit mask and the expected value of the masked bits.
 struct Pattern(u32, u32);
 
 const ADD_OR_SWAP: Pattern = Pattern(0x3f20_7c00, 0x3820_0000);
@@ -16,8 +16,8 @@ impl Pattern {
     }
 }
 
-/// Returns the offsets in a function before each atomic instruction, and after each one that can
-/// release a lock. Returns `None` if the function does not consist of whole instructions.
+/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset that
+/// follows it is included too. Returns `None` if the function's length is not a multiple of the instruction size.
 pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     // Stop before the constants that Go keeps at the end of a function, because a trap would corrupt them.

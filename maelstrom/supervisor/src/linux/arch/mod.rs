@@ -1,8 +1,8 @@
 //! Everything that depends on the processor architecture. The list of re-exports is the interface
 //! that each architecture implements.
 //!
-//! The rest of the supervisor sees only the system calls that all architectures have, with one argument order.
-//! [`Registers::call`] translates the other calls, except for the [`OldCall`] variants.
+//! The rest of the supervisor sees only system calls that exist on all architectures, with a uniform argument order.
+//! [`Registers::call`] translates architecture-specific calls into these, except for the calls listed in [`OldCall`].
 
 #[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
 #[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
@@ -19,7 +19,8 @@ pub use native::{
     old_call,
 };
 
-/// A legacy system call that only some architectures have, and whose successor takes different structures.
+/// A legacy system call that exists only on some architectures. It cannot be translated to its modern equivalent,
+/// because the two take different structures.
 #[derive(Clone, Copy)]
 #[cfg_attr(target_arch = "aarch64", expect(dead_code))]
 pub enum OldCall {
@@ -27,14 +28,14 @@ pub enum OldCall {
     Poll,
     Select,
     Time,
-    /// `utime`, `utimes` or `futimesat`, with the index of the argument that is the path.
+    /// `utime`, `utimes` or `futimesat`. The field is the index of the path argument.
     SetTimes(usize),
 }
 
 /// The number of code bytes that [`fast_path_patch`] needs to recognize a call site.
 pub const CALL_SITE_SIZE: usize = 16;
 
-/// The distance between the functions of [`shared_code`], in bytes.
+/// The number of bytes reserved for each function in [`shared_code`].
 const FUNCTION_SIZE: usize = 256;
 const CODE_SIZE: usize = FUNCTION_SIZE * native::FUNCTIONS;
 

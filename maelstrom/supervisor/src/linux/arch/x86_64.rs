@@ -12,10 +12,10 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 
-/// The address of the shared memory in every guest process, below where linkers place programs.
+/// The address of the shared memory in every guest process. It is lower than the load addresses that linkers choose.
 pub const SHARED_ADDRESS: u64 = 0x10_0000;
 
-/// Whether every kernel can make a read of the processor's counter raise `SIGSEGV`.
+/// Whether all kernel versions can make a read of the timestamp counter raise `SIGSEGV`.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = true;
 
 /// The bits of `AT_HWCAP2` that a guest must not see.
@@ -23,7 +23,7 @@ pub const HIDDEN_HWCAP2: u64 = 0;
 
 pub const FSTATAT: Sysno = Sysno::newfstatat;
 
-/// The harmless system calls that only this architecture has.
+/// The architecture-specific system calls that do not have to be traced.
 pub const UNTRACED: &[Sysno] = &[
     Sysno::arch_prctl,
     Sysno::dup2,
@@ -39,7 +39,7 @@ pub const TRAP: [u8; 1] = [0xcc];
 /// `syscall; int3`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
 
-/// A function that returns 32 bits from `getrandom`, to replace one that uses `rdseed`:
+/// The replacement for a libstdc++ function that uses `rdseed`. It returns 32 bits from `getrandom`:
 /// `push rax; mov rdi, rsp; mov esi, 4; xor edx, edx; mov eax, 318; syscall; pop rax; mov eax, eax; ret`.
 pub const RANDOM_FUNCTION: Option<&[u8]> = Some(&[
     0x50, 0x48, 0x89, 0xe7, 0xbe, 4, 0, 0, 0, 0x31, 0xd2, 0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05, 0x58,
@@ -55,8 +55,9 @@ pub const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_getrandom",
 ];
 
-/// The ends of Go's `runtime.futex` and `runtime.usleep`: the last argument, `mov eax, number` and
-/// `syscall`. Their fast paths follow the vDSO functions in the code below.
+/// The machine code of the call sites in Go's `runtime.futex` and `runtime.usleep`. Each sequence loads the last
+/// argument, and ends with `mov eax, number; syscall`. In the assembly below, the fast paths for these call sites
+/// follow the vDSO functions.
 #[rustfmt::skip]
 const GO_CALL_SITES: [&[u8]; 2] = [
     &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 202, 0, 0, 0, 0x0f, 0x05],
@@ -110,7 +111,7 @@ std::arch::global_asm!(
     // getrandom fails with ENOSYS, so that its callers use the system call.
     "mov rax, -38; ret",
     ".org eddy_supervisor_code + 5 * {size}",
-    // The fast paths are called in place of `mov eax, number`. They return to the `syscall`, or past it.
+    // A call to a fast path replaces `mov eax, number`. The fast path either returns to the `syscall` or skips it.
     // The first fast path records a private FUTEX_WAKE of one thread.
     "cmp esi, 129; jne 2f",
     "cmp edx, 1; jne 2f",
@@ -221,7 +222,7 @@ pub struct Registers {
 }
 
 impl Registers {
-    /// Returns the type and the value of an additional register set that has to be written.
+    /// Returns the type and the value of any register set that has to be written in addition to the general registers.
     pub fn extra_register_set(&self) -> Option<(i32, i32)> {
         None
     }
@@ -261,13 +262,13 @@ impl Registers {
         tracee.read_words(self.general.rsp).map(|[address]| address)
     }
 
-    /// Returns registers that continue at `address`, for a thread that is not in a system call.
+    /// Sets the registers to continue execution at `address`. The thread must not be in a system call.
     pub fn with_jump_to(mut self, address: u64) -> Registers {
         self.general.rip = address;
         self
     }
 
-    /// Returns registers that perform this system call. Missing arguments are zero.
+    /// Sets the registers to make this system call. Missing arguments are zero.
     pub fn calling(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         let r = &mut self.general;
         (r.rax, r.orig_rax) = (call.id() as u64, call.id() as u64);
@@ -276,19 +277,19 @@ impl Registers {
         self
     }
 
-    /// Returns registers at the exit of the current system call, which the kernel may restart.
+    /// Sets the result of the current system call. The kernel may still restart the call.
     pub fn with_result(mut self, result: i64) -> Registers {
         self.general.rax = result as u64;
         self
     }
 
-    /// Returns registers that skip the current system call, or replace its result.
+    /// Sets the registers to return `result` from the current system call, skipping the call if it has not run yet.
     pub fn returning(mut self, result: i64) -> Registers {
         self.general.orig_rax = u64::MAX;
         self.with_result(result)
     }
 
-    /// Returns registers that execute the current `syscall` instruction again.
+    /// Sets the registers to execute the current `syscall` instruction again.
     pub fn restarting(mut self) -> Registers {
         self.general.rip -= 2;
         self.returning(self.general.orig_rax as i64)

@@ -1,14 +1,14 @@
 //! Finds the atomic instructions in x86-64 code.
 //!
-//! Instructions have 1 to 15 bytes, so a function has to be decoded from its start. A trap in the
-//! middle of an instruction would corrupt it.
+//! Instructions are 1 to 15 bytes long, so a function has to be decoded from its start. A breakpoint in the middle of
+//! an instruction would corrupt that instruction.
 
 const LOCK: u8 = 0xf0;
 const OPERAND_SIZE: u8 = 0x66;
 const REX_WIDE: u8 = 0x08;
 
-/// Returns the offsets in a function before each atomic instruction, and after each one that can
-/// release a lock. Returns `None` if the function does not decode to its last byte.
+/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset that
+/// follows it is included too. Returns `None` if the function cannot be decoded completely.
 pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     let mut start = 0;
@@ -41,7 +41,7 @@ enum Atomic {
 enum Operands {
     /// An immediate value of this many bytes.
     Immediate(usize),
-    /// A ModR/M byte with the address that it describes, and an immediate value of this many bytes.
+    /// A ModR/M byte and any addressing bytes, followed by an immediate value of this many bytes.
     ModRm(usize),
 }
 
@@ -54,7 +54,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         )
     };
     let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
-    // The opcode map, and the number of bytes that select it: escapes, or a VEX or EVEX prefix.
+    // Determine the opcode map, and the length of the escape sequence or VEX/EVEX prefix that selects it.
     let (map, escapes) = match *rest {
         [0x0f, 0x38, ..] => (2, 2),
         [0x0f, 0x3a, ..] => (3, 2),
@@ -94,7 +94,7 @@ fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Optio
     let is_wide = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
     let is_short = prefixes.contains(&OPERAND_SIZE) && !is_wide;
     let word = if is_short { 2 } else { 4 };
-    // In the group of `test`, `not`, `neg`, `mul` and `div`, only `test` has an immediate value.
+    // `test`, `not`, `neg`, `mul` and `div` share an opcode, but only `test` has an immediate value.
     let is_test = operand_bytes
         .first()
         .is_some_and(|mod_rm| mod_rm >> 3 & 7 < 2);
@@ -129,7 +129,7 @@ fn two_byte_operands(opcode: u8) -> Operands {
     }
 }
 
-/// Returns the length of the ModR/M byte at the start of `code`, with its SIB byte and displacement.
+/// Returns the combined length of the ModR/M byte at the start of `code`, the SIB byte and the displacement.
 fn address_length(code: &[u8]) -> Option<usize> {
     let mod_rm = *code.first()?;
     let mode = mod_rm >> 6;

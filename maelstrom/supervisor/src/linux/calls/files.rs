@@ -1,4 +1,4 @@
-//! Opens files, and keeps the times and the listings of mounted directories deterministic.
+//! Handles file system calls, and keeps timestamps and directory listings deterministic in mounted directories.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -25,8 +25,8 @@ const STATX_INODE: u64 = 32;
 const STATX_TIMES: u64 = 64;
 const STATX_DEVICE: u64 = 136;
 
-/// A timestamp this close to the guest's clock is assumed to come from that clock. If a copied timestamp happens to be
-/// this close, the only effect is that it is replaced by the real time.
+/// A timestamp that is this close to the guest's current time is assumed to have been read from the guest's clock. If a
+/// timestamp that was copied from another file happens to be this close, it is merely replaced with the real time.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
 impl Guest {
@@ -54,7 +54,8 @@ impl Guest {
         if let Some(fifo) = existing.as_ref().filter(|it| it.file_type().is_fifo()) {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
-        // Opening a file to append counts as a write, because a shell's write to it is not traced.
+        // Opening a file for appending counts as a write, because a shell's writes through a redirected standard stream
+        // are not traced.
         let modifying_flags = match existing {
             Some(_) => libc::O_TRUNC | libc::O_APPEND,
             None => libc::O_CREAT,
@@ -72,12 +73,12 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles a call that changes the file whose descriptor is `number`, and that never blocks.
+    /// Handles a non-blocking call that modifies the file with the descriptor `number`.
     pub(super) fn change_file(&mut self, id: Id, number: u64) -> Handled {
         Ok(self.note_write(&self.descriptor(id, number)?))
     }
 
-    /// Lets a write to a file proceed, and records its time.
+    /// Updates a file's modification time, and lets the write proceed.
     pub(super) fn note_write(&self, file: &Descriptor) -> Outcome {
         let mut mounts = self.shared.mounts.borrow_mut();
         mounts.note_write(Inode::from(&file.stat), self.clock.wall());
@@ -99,8 +100,8 @@ impl Guest {
     /// Handles `fstat`, `fstatat` and `statx`.
     pub(super) fn stat(&mut self, id: Id, call: Sysno) -> Handled {
         let translated = self.translate(id, call)?;
-        // Let the kernel handle absolute paths outside the mounts. That saves a stop for each of the
-        // hundreds of files that an interpreter examines at startup.
+        // Let the kernel handle absolute paths outside the mounts. That saves a ptrace stop for each of the hundreds of
+        // files that an interpreter examines at startup.
         if !translated.is_changed && translated.path(1).is_some_and(Path::is_absolute) {
             return Ok(Outcome::PROCEED);
         }
@@ -134,8 +135,8 @@ impl Guest {
         Ok(Outcome::returning(0))
     }
 
-    /// Handles `utimensat`. A real file never gets the virtual date, because tools that run later would consider the
-    /// file stale.
+    /// Handles `utimensat`. The virtual date is never written to the real file system, because tools that run later
+    /// would consider the file stale.
     pub(super) fn set_times(&mut self, id: Id) -> Handled {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate(id, Sysno::utimensat)?;
@@ -197,7 +198,7 @@ impl Guest {
 
         let (mut bytes, mut new_position) = (Vec::new(), position);
         let unread = &entries[entries.partition_point(|entry| entry.end <= position)..];
-        // Return names with the same hash in one call, because they share a directory position.
+        // Entries with the same hash share a directory position, so they must be returned by the same call.
         for group in unread.chunk_by(|a, b| a.end == b.end) {
             let records: Vec<u8> = group.iter().flat_map(Entry::record).collect();
             if bytes.len() + records.len() > capacity as u32 as usize {
@@ -215,7 +216,7 @@ impl Guest {
     }
 }
 
-/// A name in a directory.
+/// A directory entry.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Entry {
     /// The position in the directory after this entry. As on ext4, it is a hash of the name, so it stays valid when
@@ -251,7 +252,7 @@ impl Entry {
     }
 }
 
-/// Returns the entries of a directory, in order.
+/// Returns the entries of a directory, sorted by position.
 fn entries(directory: &Path) -> io::Result<Vec<Entry>> {
     let mut entries = Vec::new();
     for name in [".", ".."] {

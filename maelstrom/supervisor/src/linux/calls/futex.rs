@@ -1,4 +1,4 @@
-//! Futexes. Waiters never reach the kernel, so the supervisor keeps the queues.
+//! Emulates futexes. Waits never reach the kernel, so the supervisor maintains the wait queues.
 
 use std::time::Duration;
 
@@ -97,7 +97,7 @@ impl Guest {
             Some(end) if self.clock.time_of(end) <= self.clock.now() => {
                 self.yield_now(id, timed_out)
             }
-            // The kernel must not see this call, because it would compare with the real clock.
+            // The kernel must not see this call, because it would compare the deadline with the real clock.
             Some(_) => self.block(
                 id,
                 wait.until(deadline, timed_out)
@@ -106,7 +106,7 @@ impl Guest {
         }
     }
 
-    /// Wakes up to `limit` waiters, and returns their number.
+    /// Wakes at most `limit` waiters, and returns the number woken.
     pub(in crate::platform) fn wake_futex(
         &mut self,
         process: Id,
@@ -122,10 +122,10 @@ impl Guest {
         waiters.len()
     }
 
-    /// Wakes the waiters in other processes whose word has changed, and returns their number.
+    /// Wakes each waiter in another process if its futex word has changed, and returns the number woken.
     ///
-    /// Shared memory can have a different address in each process. Comparing values avoids
-    /// resolving mappings, and futex users have to tolerate spurious wake-ups.
+    /// Shared memory can have a different address in each process. Comparing values avoids having to resolve the
+    /// mappings. It can cause spurious wake-ups, but futex users must tolerate those anyway.
     fn wake_other_processes(&mut self, process: Id) -> usize {
         let has_changed = |thread: &Thread| {
             awaited_futex(thread).is_some_and(|futex| {

@@ -1,4 +1,4 @@
-//! Reads, writes and file locks. A call is passed to the kernel only when it can no longer block.
+//! Handles reads, writes and file locks. A call is passed to the kernel only once it is known not to block.
 
 use std::os::fd::AsFd;
 use std::time::Duration;
@@ -85,8 +85,8 @@ impl Guest {
         Ok(Outcome::PROCEED)
     }
 
-    /// Performs a blocking write for the guest. The data may be larger than the pipe, so the reader has to run between
-    /// chunks.
+    /// Performs a blocking write on behalf of the guest. The data may not fit into the pipe, so the reader has to run
+    /// between chunks.
     fn write_in_chunks(&mut self, id: Id, file: Descriptor, spans: &[Span]) -> Handled {
         let tracee = self.thread(id).tracee;
         let total: usize = spans.iter().map(|span| span.length).sum();
@@ -125,7 +125,7 @@ impl Guest {
         self.proceed_unless_busy(id, file, events)
     }
 
-    /// Handles a non-blocking call on a descriptor. A thread in a busy loop is made to wait briefly.
+    /// Handles a non-blocking call on a descriptor. If the thread is in a busy loop, it is delayed briefly.
     fn proceed_unless_busy(&mut self, id: Id, file: Descriptor, events: PollFlags) -> Handled {
         let Some(length) = self.busy_wait(id) else {
             return Ok(Outcome::PROCEED);
@@ -184,7 +184,7 @@ fn spans(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<Span>, 
         .collect())
 }
 
-/// Returns up to `limit` bytes of a write, after the first `skipped`.
+/// Copies up to `limit` bytes from the guest's buffers, skipping the first `skipped` bytes.
 fn gather(
     tracee: Tracee,
     spans: &[Span],

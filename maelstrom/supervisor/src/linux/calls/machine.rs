@@ -10,20 +10,20 @@ use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Handled, Id, Outcome};
 
-/// The number of cores that a guest sees, although only one of its threads runs at a time. Runtimes start a worker for
-/// each core. With fewer cores, a pool starves if a task or two block their workers. Each additional worker costs
-/// stops.
+/// The number of cores that a guest sees, although only one of its threads runs at a time. Runtimes start one worker
+/// thread per core. With fewer cores, one or two blocking tasks could starve a thread pool. With more cores, the
+/// additional workers would cause more ptrace stops.
 const CORES: u64 = 4;
 
-/// The total and the free memory in bytes. Garbage collectors size their heaps by them.
+/// The total and the free memory in bytes. Garbage collectors use these values to size their heaps.
 const MEMORY: u64 = 8 << 30;
 const FREE_MEMORY: u64 = 6 << 30;
 
 /// The maximum number of random bytes that one call returns, as in Linux.
 const MAX_RANDOM: usize = (32 << 20) - 1;
 
-/// Guests cannot open paths with these prefixes. Control groups show the current memory use. The
-/// JVM lists and locks the files of other JVMs in `hsperfdata`.
+/// Guests cannot open paths with these prefixes. The cgroup files reveal real memory usage. In `hsperfdata`, a JVM
+/// lists and locks the files of other JVMs.
 const HIDDEN: [&str; 2] = ["/sys/fs/cgroup/", "/tmp/hsperfdata_"];
 
 impl Guest {
@@ -86,14 +86,15 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `personality`. Address randomization stays off.
+    /// Handles `personality`, keeping address space randomization disabled.
     pub(super) fn set_personality(&mut self, id: Id) -> Handled {
         let persona = self.call_of(id).1[0] | libc::ADDR_NO_RANDOMIZE as u64;
         self.perform(id, Sysno::personality, &[persona])
             .map(Outcome::returning)
     }
 
-    /// Returns the contents of a file that describes the machine.
+    /// Returns the simulated contents of a `/proc` or `/sys` file that describes the machine, or `None` for any other
+    /// path.
     pub(super) fn virtual_file(&mut self, path: &str) -> Option<String> {
         Some(match path {
             "/sys/devices/system/cpu/online"

@@ -1,4 +1,4 @@
-//! Decides what happens at each system call that stops a guest.
+//! Dispatches each intercepted system call to its handler.
 
 mod files;
 mod futex;
@@ -25,8 +25,8 @@ const FIRST_UNIFIED_CALL: Sysno = pidfd_send_signal;
 
 impl Guest {
     /// Handles the system call that a thread is entering.
-    // Deny unreachable patterns, because a call name that this architecture lacks would become a binding
-    // that matches every call.
+    // Deny unreachable patterns. If this architecture lacks one of the calls below, its name becomes a catch-all
+    // binding.
     #[deny(unreachable_patterns)]
     pub(super) fn handle_call(&mut self, id: Id) -> Handled {
         let registers = self.thread(id).registers;
@@ -102,7 +102,8 @@ impl Guest {
                 self.change_path(id, call)
             }
             _ if !paths::path_indices(call).is_empty() => self.use_path(id, call),
-            // Skip flushes. Killing a guest does not lose the page cache, so they would only cost time.
+            // Skip syncing to disk. The page cache survives when a guest is killed, so these calls would only cost
+            // time.
             fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
 
             mmap => self.map_code(id),
@@ -117,8 +118,8 @@ impl Guest {
             // Libraries probe for these calls, and fall back to ones that are simulated.
             clone3 | rseq | openat2 | preadv2 | pwritev2 | splice | tee | copy_file_range
             | pidfd_open | sched_getattr | sched_setattr => Err(Abort::Errno(libc::ENOSYS)),
-            // Refuse these calls. Programs must expect that, because a kernel can be too old for them or
-            // be built without them.
+            // Refuse these calls. Programs must already handle that, because older kernels and some kernel builds lack
+            // them.
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
             | process_vm_writev | vmsplice | move_pages | migrate_pages => self.refuse(call.name()),
@@ -135,7 +136,8 @@ impl Guest {
         }
     }
 
-    /// Fails a call with `ENOSYS`, like a kernel that lacks it. Most programs have a fallback, but some do not.
+    /// Fails a call with `ENOSYS`, as if the kernel did not implement it, and records its name. Most programs have a
+    /// fallback, but some do not.
     fn refuse(&mut self, name: &'static str) -> Handled {
         self.refused.insert(name);
         Err(Abort::Errno(libc::ENOSYS))

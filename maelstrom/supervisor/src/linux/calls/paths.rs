@@ -1,5 +1,5 @@
-//! System calls that take or return a path. The supervisor translates mounted directories, and the
-//! virtual IDs below `/proc`.
+//! Handles system calls that take or return a path. The supervisor translates paths in mounted directories, and virtual
+//! IDs in paths under `/proc`.
 
 use std::ffi::OsString;
 use std::io;
@@ -15,13 +15,13 @@ use crate::platform::kernel::tracee::Tracee;
 use crate::platform::mounts::Inode;
 use crate::platform::thread::{Abort, Handled, Id, Outcome};
 
-/// The longest path in bytes, with its terminator.
+/// The maximum path length in bytes, including the null terminator.
 const PATH_MAX: usize = libc::PATH_MAX as usize;
 
-/// The scratch space has room for the two paths of a call, and then for its result.
+/// The scratch space slot for a call's result. Slots 0 and 1 hold the call's path arguments.
 const RESULT_SLOT: usize = 2;
 
-/// Returns the indices of the arguments of `call` that are paths.
+/// Returns the indices of the path arguments of `call`.
 pub(super) fn path_indices(call: Sysno) -> &'static [usize] {
     use Sysno::*;
     match call {
@@ -44,20 +44,20 @@ pub(super) fn path_indices(call: Sysno) -> &'static [usize] {
 pub(in crate::platform) struct PathCall {
     tracee: Tracee,
     pub arguments: [u64; 6],
-    /// The paths that the kernel sees, by the index of their argument.
+    /// The translated paths, indexed by argument position.
     paths: [Option<PathBuf>; 6],
-    /// Whether `arguments` differ from those of the guest.
+    /// Whether any argument was changed by the translation.
     pub is_changed: bool,
 }
 
 impl PathCall {
-    /// Returns the path in an argument, unless the guest passed a bad pointer.
+    /// Returns the translated path argument at `index`, unless the guest passed a bad pointer.
     pub fn path(&self, index: usize) -> Option<&Path> {
         self.paths[index].as_deref()
     }
 
-    /// Returns the path by which the supervisor reaches the file in an argument. A relative path
-    /// starts at the directory in the argument before it, if there is one.
+    /// Resolves the path argument at `index` to a path that the supervisor itself can open. A relative path is resolved
+    /// against the directory descriptor in the preceding argument, or else against the guest's working directory.
     pub fn locate(&self, index: usize) -> Option<PathBuf> {
         let (path, Tracee(id)) = (self.path(index)?, self.tracee);
         // Skip these paths, because they would refer to the supervisor's own descriptors.
@@ -109,13 +109,13 @@ impl Guest {
         Ok(translated)
     }
 
-    /// Returns the path that the kernel has to see instead of `path`, if they differ.
+    /// Returns the real path for a guest's `path`, or `None` if the path needs no translation.
     pub(super) fn real_path(&self, path: &Path) -> Option<PathBuf> {
         let mounted = self.shared.mounts.borrow().real_path(path);
         mounted.or_else(|| self.with_real_ids(path.to_str()?))
     }
 
-    /// Translates the virtual IDs in a path below `/proc`. Returns `None` if there are none.
+    /// Translates the virtual IDs in a path under `/proc`. Returns `None` if there are none.
     fn with_real_ids(&self, path: &str) -> Option<PathBuf> {
         let components: Vec<String> = path
             .strip_prefix("/proc/")?
@@ -144,7 +144,7 @@ impl Guest {
         Ok(SHARED_ADDRESS + offset as u64)
     }
 
-    /// Passes a call to the kernel when the supervisor does not need its result.
+    /// Forwards a translated call to the kernel. This is for calls whose result the supervisor does not need.
     pub(super) fn forward(&mut self, id: Id, call: Sysno, translated: &PathCall) -> Handled {
         if !translated.is_changed {
             return Ok(Outcome::PROCEED);
@@ -159,7 +159,7 @@ impl Guest {
         self.forward(id, call, &translated)
     }
 
-    /// Handles the calls that add or remove a name in a directory, and `truncate`.
+    /// Handles `truncate` and the calls that add or remove a directory entry.
     pub(super) fn change_path(&mut self, id: Id, call: Sysno) -> Handled {
         let translated = self.translate(id, call)?;
         let result = self.perform(id, call, &translated.arguments)?;

@@ -37,8 +37,8 @@ impl Guest {
         })
     }
 
-    /// Handles `F_SETFL` and `FIONBIO`. The guest's output stays blocking. A write to it never has
-    /// to wait in virtual time, and `EAGAIN` would reveal the size of the pipe.
+    /// Handles `F_SETFL` and `FIONBIO`. Standard output and standard error always stay in blocking mode. Writes to them
+    /// never block in virtual time, and `EAGAIN` would reveal the capacity of the pipe.
     pub(super) fn set_flags(&mut self, id: Id) -> Handled {
         let file = self.descriptor(id, self.call_of(id).1[0])?;
         Ok(match self.streams.output_of(&file) {
@@ -47,8 +47,8 @@ impl Guest {
         })
     }
 
-    /// Handles an `openat` of the named pipe at `path`. The thread waits until the other end is opened. .NET's debugger
-    /// thread waits like this forever.
+    /// Handles an `openat` of the named pipe at `path`. The thread blocks until the other end is opened, which never
+    /// happens in the case of .NET's debugger thread.
     pub(super) fn open_fifo(
         &mut self,
         id: Id,
@@ -88,7 +88,7 @@ impl Guest {
         self.forward(id, Sysno::openat, call)
     }
 
-    /// Returns whether a process of the guest has a descriptor for a file.
+    /// Returns whether any of the guest's processes has `file` open.
     fn has_open(&self, file: Inode) -> bool {
         self.processes
             .values()

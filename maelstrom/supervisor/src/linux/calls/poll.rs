@@ -1,4 +1,4 @@
-//! Waits for several descriptors: `epoll`, `poll` and `select`.
+//! Handles the calls that wait on several descriptors: `epoll`, `poll` and `select`.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
 /// The maximum number of descriptors in one call, which is Linux's default for `fs.nr_open`.
 const MAX_FILES: usize = 1 << 20;
 
-/// The events that the three sets of `select` ask for.
+/// The events to poll for each of the three `select` sets: read, write and exception.
 const SELECT_EVENTS: [PollFlags; 3] = [PollFlags::IN, PollFlags::OUT, PollFlags::PRI];
 
-/// The events that each set reports. An error or a hang-up is not an exceptional condition.
+/// The events that make a descriptor ready in each set. Errors and hang-ups do not count for the exception set.
 const SELECT_RESULTS: [PollFlags; 3] = [
     PollFlags::IN.union(PollFlags::HUP).union(PollFlags::ERR),
     PollFlags::OUT.union(PollFlags::ERR),
@@ -71,7 +71,7 @@ impl Guest {
             let mut has_invalid = false;
             for entry in &mut entries {
                 let [a, b, c, d, low, high, ..] = *entry;
-                // After a timeout, the kernel never sees the call, so the results are cleared here.
+                // Clear `revents` here, because the call never reaches the kernel if it times out.
                 entry[6..].fill(0);
                 let Ok(number) = u64::try_from(i32::from_ne_bytes([a, b, c, d])) else {
                     continue;
@@ -107,14 +107,15 @@ impl Guest {
         let mask = read_mask(tracee, mask)?;
         let end = timeout.map(|length| self.clock.now() + length);
         let on_signal = end.map_or(Resume::Proceed, |end| Resume::InterruptSelect { end });
-        // The kernel would write the remaining real time back, so the supervisor answers instead.
+        // Complete the call in the supervisor, because the kernel would overwrite the timeout with the remaining real
+        // time.
         let finish = Resume::FinishSelect { end };
         self.await_files(id, timeout, |guest| {
             let files = guest
                 .selected(id)?
                 .into_iter()
-                // Leave out descriptors with a hang-up that their set does not report, because they
-                // would end every wait immediately.
+                // Skip a descriptor if it has a hang-up that its set does not report. Otherwise, the hang-up would end
+                // every wait immediately.
                 .filter(|selected| selected.events.is_empty() || selected.is_ready())
                 .map(|selected| (selected.file, SELECT_EVENTS[selected.set]))
                 .collect();
@@ -124,7 +125,7 @@ impl Guest {
         })
     }
 
-    /// Writes the descriptors that are ready into the sets of a `select` that times out at `end`.
+    /// Completes a `select` by writing the ready descriptors into its sets. `end` is the call's deadline.
     pub(in crate::platform) fn finish_select(&mut self, id: Id, end: Option<Duration>) -> Handled {
         let (tracee, [limit, read, write, except, ..]) = self.call_of(id);
         if let Some(end) = end {
@@ -149,7 +150,7 @@ impl Guest {
         Ok(Outcome::returning(count))
     }
 
-    /// Lets the kernel interrupt a `select` that times out at `end`.
+    /// Lets the kernel interrupt a `select`. `end` is the call's deadline.
     pub(in crate::platform) fn interrupt_select(&mut self, id: Id, end: Duration) -> Handled {
         let tracee = self.thread(id).tracee;
         self.finish_call(tracee)?;
@@ -157,7 +158,7 @@ impl Guest {
         Ok(Outcome::PROCEED)
     }
 
-    /// Replaces the timeout of a `select` with the time until `end`.
+    /// Overwrites the timeout argument of a `select` with the time remaining until `end`.
     fn store_remaining(&self, id: Id, end: Duration) {
         let (tracee, [.., timeout, _]) = self.call_of(id);
         let remaining = end.saturating_sub(self.clock.now());
@@ -194,8 +195,8 @@ impl Guest {
         Ok(selected)
     }
 
-    /// Starts the wait that `build_wait` returns. With a zero timeout, `build_wait` is called only if the thread is in a
-    /// busy loop.
+    /// Blocks the thread on the `Wait` returned by `build_wait`. If the timeout is zero, the thread blocks only if it
+    /// is in a busy loop.
     fn await_files(
         &mut self,
         id: Id,
@@ -224,7 +225,7 @@ fn set_size(limit: u64) -> usize {
     (limit as u32 as usize).min(MAX_FILES).div_ceil(64) * 8
 }
 
-/// Converts a timeout in milliseconds, which is infinite if it is negative.
+/// Converts a timeout argument in milliseconds. Returns `None` for a negative value, which means no timeout.
 fn milliseconds(argument: u64) -> Option<Duration> {
     u64::try_from(argument as i32)
         .ok()

@@ -1,4 +1,4 @@
-//! Virtual process IDs, and waiting for child processes.
+//! Handles the system calls that use virtual process IDs, including waits for child processes.
 
 use syscalls::Sysno;
 
@@ -6,7 +6,8 @@ use crate::platform::guest::Guest;
 use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
 
 impl Guest {
-    /// Handles the calls that get or set IDs. Process groups exist only in the supervisor.
+    /// Handles the calls that get or set thread, process, group and session IDs. Process groups exist only in the
+    /// supervisor.
     pub(super) fn identity(&mut self, id: Id, call: Sysno) -> Handled {
         let (_, [first, second, ..]) = self.call_of(id);
         let caller_process = self.thread(id).process;
@@ -44,7 +45,7 @@ impl Guest {
         }))
     }
 
-    /// Handles a `prlimit64` that names a process.
+    /// Handles a `prlimit64` call with a nonzero process ID.
     pub(super) fn resource_limit(&mut self, id: Id) -> Handled {
         let (_, [target, resource, new, old, ..]) = self.call_of(id);
         let thread = self
@@ -56,7 +57,8 @@ impl Guest {
             .map(Outcome::returning)
     }
 
-    /// Returns the processes that `selector` matches in a `kill` or `wait4` made by the process `caller`.
+    /// Returns the processes that match `selector`, the `pid` argument of a `kill` or `wait4` call by the process
+    /// `caller`.
     pub(super) fn processes_matching(&self, caller: Id, selector: i32) -> Vec<Id> {
         self.processes
             .iter()

@@ -1,4 +1,5 @@
-//! Signals. The kernel queues and delivers them, and the supervisor ends the waits that they interrupt.
+//! Handles signals. The kernel queues and delivers them, and the supervisor wakes any blocked thread that a signal
+//! should interrupt.
 
 use std::io;
 
@@ -50,7 +51,7 @@ impl Masks {
             u64::from_str_radix(digits.trim(), 16).ok()
         };
         Some(Masks {
-            // Ignore `SIGSTOP`. Only the watchdog sends it, and a late one must not end a wait.
+            // Ignore `SIGSTOP`. Only the watchdog sends it, and one that arrives late must not wake a blocked thread.
             pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
             ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
@@ -59,7 +60,7 @@ impl Masks {
 }
 
 impl Thread {
-    /// Returns how the thread continues if a pending signal ends its wait.
+    /// Checks whether a pending signal interrupts the thread's wait. If so, returns how to resume the thread.
     pub(in crate::platform) fn interruption(&mut self) -> Option<Resume> {
         if self.signals != Pending::Possible {
             return None;
@@ -109,8 +110,8 @@ impl Guest {
         if matches!(call, Sysno::rt_sigqueueinfo | Sysno::rt_tgsigqueueinfo) {
             let mut info = read_info(tracee, arguments[target_index + 2])?;
             info[0] = signal;
-            // Keep the payload only if its code is one that a process may send. The other codes are
-            // reserved for the kernel.
+            // Keep the payload only if user processes may send its `si_code`. The other codes are reserved for the
+            // kernel.
             payload =
                 Some(info).filter(|_| info[SIGNAL_CODE] < 0 && info[SIGNAL_CODE] != libc::SI_TKILL);
         }
@@ -195,7 +196,7 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles a signal that the kernel is about to deliver. Returns it, or 0 to discard it.
+    /// Handles a signal that the kernel is about to deliver. Returns the signal number, or 0 to suppress the signal.
     pub(in crate::platform) fn signal_to_deliver(
         &mut self,
         id: Id,
@@ -230,8 +231,8 @@ impl Guest {
 
     fn virtualize(&self, id: Id, mut info: SignalInfo) -> SignalInfo {
         if matches!(info[SIGNAL_CODE], libc::SI_USER | libc::SI_TKILL) {
-            // Report the receiver as the sender, instead of the supervisor, because runtimes check that
-            // they sent a signal themselves.
+            // The supervisor is the real sender. Report the receiving process as the sender instead, because runtimes
+            // check that a signal came from their own process.
             info[SIGNAL_SENDER] = self.threads[&id].process;
         } else if info[0] == libc::SIGCHLD {
             let child = self

@@ -1,4 +1,5 @@
-//! Addresses of sockets. A guest has no network, but it may use Unix sockets, and listen on a port.
+//! Handles the system calls that involve socket addresses. A guest has no network access, but it may use Unix sockets
+//! and listen on a port.
 
 use std::ffi::OsStr;
 use std::os::fd::AsFd;
@@ -13,7 +14,7 @@ use crate::platform::mounts::Inode;
 use crate::platform::thread::{Abort, Handled, Id, Outcome};
 use crate::platform::unsupported;
 
-/// The offset of the port or the path in an address, after its family.
+/// The offset of the port or path in a socket address, directly after the address family.
 const AFTER_FAMILY: usize = size_of::<libc::sa_family_t>();
 
 /// The first port in Linux's ephemeral range.
@@ -74,7 +75,7 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Has the kernel perform a `bind` or `connect`, with the real path if the address has one.
+    /// Forwards a `bind` or `connect` to the kernel, translating the socket's path if necessary.
     fn use_unix_address(&mut self, id: Id, call: Sysno) -> Handled {
         let address = self.read_address(id)?;
         let (family, path) = address.split_at(AFTER_FAMILY);

@@ -1,4 +1,4 @@
-//! Clock reads and sleeps.
+//! Handles the system calls that read a clock or sleep.
 
 use std::time::Duration;
 
@@ -13,7 +13,8 @@ use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
 const MAX_SECONDS: u64 = 1 << 33;
 
 impl Guest {
-    /// Handles a clock read that bypasses the shared memory, or that has used up its free reads.
+    /// Handles a system call that reads a clock. A guest makes such a call if it bypasses the vDSO, or if it has
+    /// exhausted its allowance of untraced reads.
     pub(super) fn read_clock(&mut self, id: Id, call: Sysno) -> Handled {
         let (tracee, [first, second, ..]) = self.call_of(id);
         let mut result = 0;
@@ -60,7 +61,7 @@ impl Guest {
         self.block(id, wait)
     }
 
-    /// Ends a sleep early, and stores the time until its `end` at `address`.
+    /// Interrupts a sleep, and writes the time remaining until `end` to `address`.
     pub(in crate::platform) fn interrupt_sleep(
         &mut self,
         id: Id,

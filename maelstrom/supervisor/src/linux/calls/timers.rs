@@ -22,10 +22,11 @@ const SIGNAL_VALUE: usize = 6;
 /// Identifies a timer within its process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum TimerName {
-    /// The timer of `alarm` and `setitimer`.
+    /// The timer that `alarm` and `setitimer` share.
     Alarm,
     Posix(i32),
-    /// A timerfd, by its descriptor. The guest actually holds an eventfd, which behaves the same for reads and polls.
+    /// A timerfd, identified by its descriptor. The guest actually holds an eventfd, which behaves the same for reads
+    /// and polls.
     File(i32),
 }
 
@@ -77,7 +78,7 @@ impl Timers {
     }
 }
 
-/// A new setting of a timer. A zero `value` disarms it.
+/// A new setting for a timer. A `value` of zero disarms the timer.
 struct Setting {
     interval: Duration,
     value: Duration,
@@ -140,8 +141,8 @@ impl Guest {
         Ok(())
     }
 
-    /// Returns the eventfd with the kernel ID `expected`, which the process created as the descriptor `number`. The
-    /// process may have duplicated and closed that descriptor since.
+    /// Finds the eventfd with the kernel ID `expected`. Its original descriptor was `number`, but the process may since
+    /// have duplicated that descriptor and closed the original.
     fn find_eventfd(&self, process: Id, number: i32, expected: u64) -> Option<Descriptor> {
         let copy = |number: u64| {
             let file = self.descriptor(process, number).ok()?;
@@ -155,7 +156,7 @@ impl Guest {
         })
     }
 
-    /// Returns the key of the timer of `alarm` and `setitimer`, which is created on first use.
+    /// Returns the key of the process's alarm timer, creating the timer if necessary.
     fn alarm_timer(&mut self, id: Id) -> (Id, TimerName) {
         let key = (self.thread(id).process, TimerName::Alarm);
         let action = signal_action(libc::SIGALRM, 0, 0, None);
@@ -282,7 +283,7 @@ impl Guest {
         self.access_timer(id, key, is_settime)
     }
 
-    /// Handles the `settime` and `gettime` calls, which POSIX timers and timerfds have in common.
+    /// Handles the `settime` and `gettime` calls for both POSIX timers and timerfds.
     fn access_timer(&mut self, id: Id, key: (Id, TimerName), is_settime: bool) -> Handled {
         let (tracee, [_, second, new, old, ..]) = self.call_of(id);
         let (mut setting, mut result) = (None, second);
@@ -321,7 +322,7 @@ impl Guest {
             } else {
                 clock.after(setting.value)
             };
-            // Timers fire only at the start of `run`, so a deadline in the past is moved to the next tick.
+            // Timers fire only at the start of `Guest::run`, so a deadline in the past is moved to the next tick.
             let deadline = if clock.has_expired(deadline) {
                 clock.after(Duration::ZERO)
             } else {

@@ -1,14 +1,14 @@
-//! Lists the functions of a Go program from the runtime's own table, which survives stripping.
+//! Lists the functions of a Go program, using the runtime's function table (`pclntab`), which survives stripping.
 
 use std::ffi::CStr;
 use std::ops::Range;
 
 use crate::platform::binary::{Binary, i32_at};
 
-/// The names of the table's section in ordinary and in position-independent programs.
+/// The name of the table's ELF section in ordinary programs and in position-independent programs.
 const SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
 
-/// The first word of the table in Go 1.18 and 1.19, and since Go 1.20.
+/// The magic number at the start of the table: one value for Go 1.18 and 1.19, and one for Go 1.20 and later.
 const FORMATS: [i32; 2] = [-16, -15];
 
 /// The name prefixes of functions whose atomic instructions do not protect user data.
@@ -27,8 +27,8 @@ const INTERNAL: [&str; 9] = [
 /// The package that implements `sync.Mutex` and `sync.Map` since Go 1.24.
 const INTERNAL_SYNC: &str = "internal/sync.";
 
-/// The functions through which goroutines synchronize, although their atomic instructions are internal. `(*FD).Write`
-/// holds a lock around each write to a file.
+/// Functions that goroutines use to synchronize, but whose atomic instructions are in internal packages. `(*FD).Write`
+/// is included because it holds a lock around each write to a file.
 const SYNC_FUNCTIONS: [&str; 5] = [
     "internal/poll.(*FD).Write",
     "runtime.chanrecv1",
@@ -68,7 +68,7 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     };
     let (count, recorded_start) = (field(1)?, field(3)? as u64);
     let (names, index) = (table.get(field(4)?..)?, table.get(field(8)?..)?);
-    // The index has each function's offset in the code, and the offset of its description.
+    // For each function, the index holds the offset of its code and the offset of its metadata.
     let word = |offset| usize::try_from(i32_at(index, offset)?).ok();
     let function_at = |number: usize| {
         let name = names.get(word(word(8 * number + 4)? + 4)?..)?;
@@ -88,10 +88,11 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
     Some(functions)
 }
 
-/// Returns the address of the first Go function, for a table that does not record it.
+/// Returns the address of the first Go function. This is needed if the table does not record that address.
 fn code_start(binary: &mut Binary, functions: &[Function]) -> Option<u64> {
     let (text, _) = binary.section(".text")?;
-    // If a C linker has put its own code first, the program does not begin in a Go function.
+    // If the entry point is Go's `_rt0_` function, Go code starts at `.text`. Otherwise, a C linker has put its own
+    // code first.
     let is_entry_point = |function: &Function| {
         function.name.starts_with("_rt0_") && text + function.code.start == binary.entry_point()
     };

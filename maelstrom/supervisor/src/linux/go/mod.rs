@@ -1,12 +1,12 @@
-//! Optimizations that reduce the number of stops in Go programs. They are not needed for correctness.
+//! Optimizations that reduce the number of ptrace stops in Go programs. They are not needed for correctness.
 //!
-//! Go's runtime replaces a thread that blocks in a read: its monitor thread notices the read, and wakes
-//! another thread to run the goroutines. That takes eight stops for each message. `poller` avoids the
-//! blocking read in most programs, and `monitor` then leaves the monitor thread asleep, so that one stop
-//! remains. For other programs, such as one behind a wrapper script, the fast paths in `shortcuts` save more than half
+//! When a thread blocks in a read, the monitor thread of Go's runtime (`sysmon`) wakes another thread to run the
+//! remaining goroutines. This handoff takes eight stops per message. In most programs, module `poller` avoids the
+//! blocking read and module `monitor` keeps the monitor thread asleep, which leaves one stop per message. For other
+//! programs, such as those started by a wrapper script, the fast paths in module `shortcuts` eliminate more than half
 //! of the stops on x86-64.
 //!
-//! `functions` serves another purpose: it finds the synchronization points that preemption uses.
+//! Module `functions` is not an optimization. It finds the synchronization points at which goroutines can be preempted.
 
 pub mod functions;
 pub mod monitor;
@@ -16,16 +16,16 @@ mod symbols;
 
 use std::process::Command;
 
-/// The variable with the number of threads that run goroutines.
+/// The environment variable that sets the number of threads for running goroutines.
 const THREADS: &str = "GOMAXPROCS";
 
-/// Makes Go run goroutines on four threads, so that pausing one thread does not pause them all.
+/// Makes Go run goroutines on four threads, so that pausing one thread does not pause every goroutine.
 pub fn use_four_cores(command: &mut Command) {
     command.env(THREADS, "4");
 }
 
-/// Makes Go run goroutines on one thread, unless the user has chosen a number. Otherwise each new goroutine wakes
-/// another thread, which triples the number of stops. Go programs work with any number of threads.
+/// Makes Go run goroutines on one thread, unless the user has set `GOMAXPROCS`. With several threads, each new
+/// goroutine wakes another thread, which triples the number of stops. Go programs work with any number of threads.
 pub fn use_one_core(command: &mut Command) {
     if std::env::var_os(THREADS).is_none() && command.get_envs().all(|(name, _)| name != THREADS) {
         command.env(THREADS, "1");

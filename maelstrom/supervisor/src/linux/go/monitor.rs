@@ -1,8 +1,8 @@
-//! Leaves the monitor thread of Go's runtime asleep while the program is idle.
+//! Keeps the monitor thread of Go's runtime (`sysmon`) asleep while the program is idle.
 //!
-//! The monitor preempts goroutines, and takes over from threads that block in a system call. When it finds nothing to
-//! watch, it waits on a futex until the program's next system call. To avoid that round trip for each message, the
-//! supervisor extends the monitor's sleep until another thread is active.
+//! The monitor preempts goroutines, and reassigns the work of threads that block in a system call. When the program is
+//! idle, the monitor waits on a futex, and the program's next system call has to wake it. To avoid this wake-up for
+//! each message, the supervisor extends the monitor's preceding sleep until another thread becomes active.
 
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Thread};
 
-/// The maximum extension of a sleep. The monitor also starts a garbage collection every two minutes, which is late by
-/// at most this much. Each expiry costs three stops.
+/// The maximum extension of a sleep. The monitor also starts a garbage collection every two minutes, and the extension
+/// delays that collection by at most this much. Each time that an extended sleep expires, it costs three ptrace stops.
 const MAX_EXTENSION: Duration = Duration::from_secs(1);
 
-/// The monitor thread, once it is known.
+/// The ID of the monitor thread, once it has been identified.
 #[derive(Default)]
 pub struct Monitor(Option<Id>);
 
@@ -31,7 +31,7 @@ impl Guest {
         }
     }
 
-    /// Returns when the wait of a thread times out.
+    /// Returns the deadline of a blocked thread, including any extension of the monitor's sleep.
     pub(in crate::platform) fn deadline_of(&self, id: Id, thread: &Thread) -> Option<Deadline> {
         let deadline = thread.wait()?.deadline?;
         let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.0);
@@ -45,7 +45,8 @@ impl Guest {
     }
 }
 
-/// Returns whether a thread's last call is `epoll_pwait` or a futex wait, which the runtime uses to wait for work.
+/// Returns whether a thread's last system call was `epoll_pwait` or a futex wait. The runtime uses these calls to wait
+/// for work.
 fn is_parked(thread: &Thread) -> bool {
     let operation = thread.registers.arguments()[1] as i32;
     match thread.registers.call() {

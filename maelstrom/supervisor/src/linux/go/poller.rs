@@ -1,10 +1,10 @@
 //! Lets a Go program wait for its standard input in the runtime's network poller.
 //!
-//! Package `os` uses the poller if the descriptor is non-blocking when the program starts. Reads
-//! then never block, so they need no stop, and one thread reads a message and handles it.
+//! Go's `os` package uses the poller if the descriptor is non-blocking when the program starts. Reads then never block,
+//! so they need no ptrace stop, and the same thread can read a message and handle it.
 //!
-//! `os.Stdin` hides the non-blocking flag from the program. Child processes and direct uses of the descriptor would see
-//! the flag, so the supervisor switches back to a blocking descriptor before they can.
+//! `os.Stdin` hides the non-blocking flag from the program. The flag would be visible to child processes and to code
+//! that uses the descriptor directly, so the supervisor restores blocking mode before either can observe it.
 
 use std::io;
 use std::time::Duration;
@@ -20,14 +20,15 @@ use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::thread::{Abort, Id};
 
-/// The state of a guest that is a single Go process, and that uses only `os.Stdin` for its input.
+/// The state of this optimization. It applies while the guest is a single Go process that reads its input only through
+/// `os.Stdin`.
 pub struct Poller {
     /// The function that creates `os.Stdin`.
     opener: Function,
     /// The function through which `os.Stdin` reads.
     reader: Function,
     stage: Stage,
-    /// The number of the runtime's epoll descriptor, once `os.Stdin` has registered with it.
+    /// The runtime's epoll descriptor, once `os.Stdin` has been registered with it.
     epoll: Option<u64>,
     pub(super) monitor: Monitor,
 }
@@ -42,7 +43,7 @@ enum Stage {
 }
 
 impl Poller {
-    /// Returns the state for a program that has just started, if the program is suitable.
+    /// Returns the initial state for a newly started program, or `None` if the optimization does not apply to it.
     pub fn new(tracee: Tracee) -> Option<Poller> {
         let [opener, reader] = Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
         Some(Poller {
@@ -54,15 +55,15 @@ impl Poller {
         })
     }
 
-    /// Returns whether untraced calls have to stop too, so that the first read can be examined.
+    /// Returns whether every system call must be traced for now, so that the supervisor can inspect the first read.
     pub fn needs_every_call(&self) -> bool {
         matches!(self.stage, Stage::Opened)
     }
 }
 
 impl Guest {
-    /// Examines a call that a thread is entering. Returns whether the call forced the supervisor to make
-    /// standard input blocking again. The thread must then continue with `Restart`.
+    /// Inspects the system call that a thread is entering, and restores blocking mode on standard input if necessary.
+    /// Returns whether the mode was restored, in which case the thread must be resumed with `Resume::Restart`.
     pub(in crate::platform) fn guard_stdin(
         &mut self,
         id: Id,
@@ -113,11 +114,10 @@ impl Guest {
         Ok(must_leave_poller)
     }
 
-    /// Returns the time that an `epoll_pwait` on the descriptor `epoll` waits.
+    /// Returns the effective timeout for an `epoll_pwait` on the descriptor `epoll`.
     ///
-    /// The runtime rounds the time until its next timer down to milliseconds. It therefore wakes too
-    /// early, and waits for one more millisecond. Adding that millisecond here replaces both waits with
-    /// one.
+    /// The runtime rounds the time until its next timer down to whole milliseconds. It therefore wakes too early, and
+    /// has to wait for one more millisecond. Adding that millisecond here merges the two waits into one.
     pub(in crate::platform) fn poller_timeout(&self, epoll: u64, timeout: Duration) -> Duration {
         const ROUNDING: Duration = Duration::from_millis(1);
         let is_runtime = self
@@ -141,8 +141,9 @@ impl Guest {
             let error = io::Error::from_raw_os_error(-result as i32);
             return Err(failed("add a seccomp filter")(error).into());
         }
-        // Remove standard input from the epoll set, because the program may want to register it itself.
-        // After the first read, keep the registration, because a goroutine may be waiting on it.
+        // If the program has not read yet, remove standard input from the epoll set, because the program may want to
+        // register the descriptor itself. After the first read, keep the registration, because a goroutine may be
+        // waiting for input.
         if let Some(Poller {
             stage: Stage::Opened,
             epoll: Some(epoll),

@@ -1,8 +1,8 @@
 //! Fast paths that let Go's runtime wake a thread or sleep very briefly without a ptrace stop.
 //!
-//! For each message, Go's monitor thread is woken, sleeps twice for 20 µs, and then wakes another
-//! thread to run the handler. Those four calls cause half of a Go node's ptrace stops. The first time that the runtime
-//! makes one of them, the supervisor redirects it to code in the shared memory.
+//! For each message, Go's monitor thread is woken, sleeps twice for 20 µs, and then wakes another thread to run the
+//! handler. These four system calls cause half of a Go program's ptrace stops. The first time that the runtime makes
+//! such a call, the supervisor patches the call site to use a fast path in the shared memory.
 
 use std::io;
 
@@ -14,8 +14,9 @@ use crate::platform::thread::Id;
 // Offsets in the shared memory, after the clocks.
 /// The number of short sleeps that the running thread may still skip by advancing its clocks.
 pub const SLEEPS_LEFT: usize = READS_LEFT + 8;
-/// The number of futexes that the running thread has woken since its last traced call, and their addresses.
+/// The number of futex wake-ups that the running thread has recorded since its last traced call.
 pub const WAKE_COUNT: usize = SLEEPS_LEFT + 8;
+/// The futex addresses of the recorded wake-ups.
 pub const WAKES: usize = WAKE_COUNT + 8;
 
 pub const MAX_WAKES: usize = 8;
@@ -23,8 +24,8 @@ pub const MAX_WAKES: usize = 8;
 /// The longest sleep that is skipped, in nanoseconds. It is the monitor thread's minimum interval.
 pub const SHORT_SLEEP: u32 = 20_000;
 
-/// The sleeps that a thread may skip in one turn. The monitor thread needs two, and each one puts
-/// the guest's clocks ahead of virtual time.
+/// The number of sleeps that a thread may skip per time slice. The monitor thread needs two. Each skipped sleep puts
+/// the guest's clocks further ahead of virtual time.
 const FREE_SLEEPS: i64 = 2;
 
 impl Guest {
@@ -48,8 +49,8 @@ impl Guest {
         Ok(())
     }
 
-    /// Resets the fast paths at the start of a thread's turn. A sleep can be skipped only if no other thread could run
-    /// during it, and never while the poller is in use, because the monitor must then stay asleep.
+    /// Resets the fast paths at the start of a thread's time slice. A sleep may be skipped only if no other thread is
+    /// runnable. Sleeps are never skipped while the poller is in use, because the monitor must then stay asleep.
     pub(in crate::platform) fn reset_fast_paths(&self, is_alone: bool) {
         let may_skip = is_alone && self.poller.is_none();
         let sleeps = if may_skip { FREE_SLEEPS } else { 0 };

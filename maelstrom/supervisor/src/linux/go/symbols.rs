@@ -1,4 +1,4 @@
-//! Finds out which function of a Go program makes a system call.
+//! Determines which function of a Go program made a system call.
 
 use std::fs::File;
 use std::ops::Range;
@@ -9,15 +9,15 @@ use elf::endian::NativeEndian;
 use crate::platform::arch::Registers;
 use crate::platform::kernel::tracee::Tracee;
 
-/// The number of stack frames that are searched. The deepest caller of interest is the eighth.
+/// The number of stack frames to search. The deepest relevant caller is eight frames up the stack.
 const MAX_FRAMES: usize = 12;
 
-/// The addresses of a function's code.
+/// The address range of a function's code.
 pub struct Function(Range<u64>);
 
 impl Function {
-    /// Returns the functions with these names in the program that `tracee` runs. Returns `None`
-    /// unless it is a Go program with a symbol table and fixed addresses.
+    /// Looks up functions by name in the tracee's executable. Returns `None` unless the executable is a Go program that
+    /// has a symbol table and is not position-independent.
     pub fn find<const N: usize>(tracee: Tracee, names: [&str; N]) -> Option<[Function; N]> {
         let file = File::open(format!("/proc/{}/exe", tracee.0)).ok()?;
         let mut program = ElfStream::<NativeEndian, _>::open_stream(file).ok()?;
@@ -36,7 +36,7 @@ impl Function {
         functions?.try_into().ok()
     }
 
-    /// Returns whether a stopped thread is inside a call from this function.
+    /// Returns whether this function is on the call stack of a stopped thread.
     pub fn is_caller(&self, tracee: Tracee, registers: Registers) -> bool {
         let mut frame = registers.frame_pointer();
         for _ in 0..MAX_FRAMES {

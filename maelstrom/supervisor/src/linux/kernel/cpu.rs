@@ -1,4 +1,5 @@
-//! Pins a supervisor to one core. A switch to a guest on the same core needs no interrupt.
+//! Pins a supervisor to one core. Switching to a guest on the same core is faster, because it needs no inter-processor
+//! interrupt.
 
 use std::io;
 use std::sync::{Mutex, PoisonError};
@@ -10,10 +11,10 @@ const MAX_CORES: usize = libc::CPU_SETSIZE as usize;
 /// A set of cores, in the layout of `cpu_set_t`.
 type Cores = [u64; MAX_CORES / 64];
 
-/// The number of supervisors of this process on each core.
+/// The number of supervisors in this process that are pinned to each core.
 static USERS: Mutex<[u32; MAX_CORES]> = Mutex::new([0; MAX_CORES]);
 
-/// Keeps the calling thread on one core until it is dropped.
+/// A guard that pins the calling thread to one core. Dropping the guard restores the previous affinity.
 pub struct Pin {
     core: usize,
     previous: Cores,
@@ -30,7 +31,7 @@ impl Pin {
         let current = unsafe { libc::sched_getcpu() } as usize;
 
         let mut users = USERS.lock().unwrap_or_else(PoisonError::into_inner);
-        // The current core breaks ties, because the kernel spreads separate processes over cores.
+        // Prefer the current core in a tie, because the kernel already spreads separate processes across cores.
         let core = (0..MAX_CORES)
             .filter(|core| previous[core / 64] >> (core % 64) & 1 == 1)
             .min_by_key(|core| (users[*core], *core != current))

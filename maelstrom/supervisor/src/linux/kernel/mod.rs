@@ -1,4 +1,5 @@
-//! Safe wrappers for the kernel interfaces that rustix does not cover with the workspace's features.
+//! Safe wrappers for kernel interfaces that rustix lacks, or that need rustix features which this workspace does not
+//! enable.
 
 pub mod cpu;
 pub mod memory;
@@ -9,7 +10,7 @@ pub mod tracee;
 
 use std::io;
 
-/// Turns the -1 of a failed C function into its `errno`.
+/// Converts the result of a C function: -1 becomes the error in `errno`.
 fn check<T: From<i8> + PartialEq>(result: T) -> io::Result<T> {
     if result == T::from(-1) {
         Err(io::Error::last_os_error())

@@ -1,7 +1,8 @@
-//! Gives all pipes the same size, which is available to every user.
+//! Shrinks all pipes to the one capacity that Linux guarantees to every user.
 //!
-//! A new pipe holds 16 pages, but only two if a user other than root has about 1,000 pipes open
-//! (`fs.pipe-user-pages-soft`). A parallel run of many seeds reaches that number, but a replay does not.
+//! A new pipe normally holds 16 pages. It holds only two if an unprivileged user already has about 1,000 pipes open
+//! (`fs.pipe-user-pages-soft`). Running many seeds in parallel reaches that limit, but replaying one seed does not, so
+//! the replay could otherwise behave differently.
 
 use std::os::fd::{AsRawFd, BorrowedFd};
 
@@ -12,6 +13,6 @@ pub fn capacity() -> usize {
 
 /// Reduces an empty pipe to [`capacity`].
 pub fn shrink(pipe: BorrowedFd<'_>) {
-    // SAFETY: the command takes a number. It fails only if the pipe is smaller already.
+    // SAFETY: the command takes an integer, not a pointer. It fails only if the pipe is already smaller.
     unsafe { libc::fcntl(pipe.as_raw_fd(), libc::F_SETPIPE_SZ, capacity()) };
 }

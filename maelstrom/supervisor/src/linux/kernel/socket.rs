@@ -1,11 +1,11 @@
-//! Operations on copies of a guest's sockets.
+//! Operations on duplicates of a guest's socket descriptors.
 
 use std::io;
 use std::os::fd::{AsRawFd, BorrowedFd};
 
 use super::check;
 
-/// Returns an integer option of the level `SOL_SOCKET`.
+/// Returns the value of an integer socket option at level `SOL_SOCKET`.
 pub fn option(socket: BorrowedFd<'_>, name: i32) -> io::Result<i32> {
     let mut value = 0;
     let mut size = size_of::<i32>() as libc::socklen_t;

@@ -11,14 +11,15 @@ use super::check;
 use crate::Error;
 use crate::platform::denied;
 
-/// The child can report only an `errno`. It adds a multiple of this number to encode which step failed.
+/// The child process can report a failure only as an `errno`. To identify the setup step that failed, it adds the step
+/// number times this factor.
 const STEP: i32 = 10_000;
 
-/// Locked for writing while a new process holds copies of this process's descriptors.
+/// Write-locked while a forked child holds copies of this process's descriptors.
 static FORKING: RwLock<()> = RwLock::new(());
 
-/// The limit on open files that this process started with, which guests inherit. The supervisor's
-/// own limit is raised, because large clusters on many cores need more than the usual 1,024.
+/// The original limit on open files, which guests inherit. Initializing this value raises the supervisor's own limit,
+/// because large clusters on many cores need more than the usual 1,024 files.
 static FILE_LIMIT: LazyLock<Rlimit> = LazyLock::new(|| {
     let original = getrlimit(Resource::Nofile);
     let current = original.maximum;
@@ -42,7 +43,7 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
     };
     let prepare = move || {
         rustix::process::setsid()?;
-        // Kill the child if the supervisor dies before it has set PTRACE_O_EXITKILL.
+        // Kill the child if the supervisor dies before setting PTRACE_O_EXITKILL.
         rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
         if getppid() != Some(parent) {
             return Err(io::Error::from_raw_os_error(libc::ESRCH));
@@ -70,8 +71,8 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
     })
 }
 
-/// Waits until no supervisor is between `fork` and `execve`. A descriptor that was closed before
-/// this call then has no copy left.
+/// Waits until no child process is between `fork` and `execve`. Afterward, no child holds a copy of any descriptor that
+/// was closed before this call.
 pub fn await_forks() {
     drop(FORKING.read());
 }

@@ -12,7 +12,7 @@ pub type SignalInfo = [i32; 32];
 pub const SIGNAL_CODE: usize = 2;
 pub const SIGNAL_SENDER: usize = 4;
 
-/// The libc crate lacks these for musl.
+/// The `libc` crate does not define these constants for musl.
 const PTRACE_GET_SYSCALL_INFO: u32 = 0x420e;
 const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
 
@@ -27,9 +27,9 @@ pub enum Stop {
     /// The thread has created a thread or a process.
     Clone,
     Exec,
-    /// The thread is about to end.
+    /// The thread is about to exit.
     Exiting,
-    /// The thread has ended, and its ID is free for reuse.
+    /// The thread has exited, and its ID is free for reuse.
     Ended(ExitStatus),
 }
 
@@ -42,9 +42,9 @@ impl Tracee {
     ///
     /// # Safety
     ///
-    /// If the request treats `data` as a pointer, it must be valid for what the request accesses.
+    /// If the request treats `data` as a pointer, the pointer must be valid for all of the request's reads and writes.
     unsafe fn request(self, request: u32, data: usize) -> io::Result<()> {
-        // SAFETY: the caller vouches for `data`, and these requests ignore the address.
+        // SAFETY: the caller guarantees that `data` is valid, and these requests ignore the address argument.
         check(unsafe { libc::ptrace(request as _, self.0, 0usize, data) }).map(drop)
     }
 
@@ -58,19 +58,19 @@ impl Tracee {
             | libc::PTRACE_O_TRACEVFORK
             | libc::PTRACE_O_TRACEEXEC
             | libc::PTRACE_O_TRACEEXIT;
-        // SAFETY: the data is a number.
+        // SAFETY: `data` is an integer, not a pointer.
         unsafe { self.request(libc::PTRACE_SETOPTIONS as _, options as usize) }
     }
 
     /// Resumes the thread, delivering `signal` unless it is 0.
     pub fn resume(self, signal: i32) -> io::Result<()> {
-        // SAFETY: the data is a number.
+        // SAFETY: `data` is an integer, not a pointer.
         unsafe { self.request(libc::PTRACE_CONT as _, signal as usize) }
     }
 
     /// Resumes the thread until it enters or leaves any system call.
     pub fn resume_to_call(self, signal: i32) -> io::Result<()> {
-        // SAFETY: the data is a number.
+        // SAFETY: `data` is an integer, not a pointer.
         unsafe { self.request(libc::PTRACE_SYSCALL as _, signal as usize) }
     }
 
@@ -78,7 +78,7 @@ impl Tracee {
     ///
     /// # Safety
     ///
-    /// If the request writes to `value`, any bytes must be a valid `T`.
+    /// If the request writes to `value`, every bit pattern must be a valid `T`.
     unsafe fn access_registers<T>(self, request: u32, set: i32, value: &mut T) -> io::Result<()> {
         let mut span = libc::iovec {
             iov_base: std::ptr::from_mut(value).cast(),
@@ -143,13 +143,14 @@ impl Tracee {
         check(unsafe { libc::syscall(libc::SYS_tkill, self.0, signal) }).map(drop)
     }
 
-    /// Sends a signal to the process that this thread leads.
+    /// Sends a signal to the whole process. This thread must be the process's main thread.
     pub fn signal_process(self, signal: i32) -> io::Result<()> {
         // SAFETY: the call takes no pointer.
         check(unsafe { libc::kill(self.0, signal) }).map(drop)
     }
 
-    /// Sends a signal with a payload to the process that this thread leads, or to one of its threads.
+    /// Sends a signal with a payload to `thread`, or to the whole process if `thread` is `None`. `self` must be the
+    /// process's main thread.
     pub fn queue_signal(self, thread: Option<Tracee>, info: SignalInfo) -> io::Result<()> {
         let (signal, info) = (info[0], &raw const info);
         // SAFETY: both calls read 128 bytes from `info`.
@@ -164,7 +165,7 @@ impl Tracee {
         .map(drop)
     }
 
-    /// Waits until the thread stops or ends.
+    /// Waits until the thread stops or exits.
     pub fn wait(self) -> io::Result<Stop> {
         loop {
             if let Some(stop) = self.wait_with(0)? {
@@ -199,7 +200,7 @@ impl Tracee {
         }))
     }
 
-    /// Lets a thread that is exiting or was killed run to its end.
+    /// Resumes an exiting or killed thread until it has terminated, and returns its exit status.
     pub fn reap(self) -> io::Result<ExitStatus> {
         loop {
             // This fails if the thread is not stopped, in which case it is already exiting.
@@ -226,14 +227,14 @@ impl Tracee {
         require_full_transfer(count, bytes.len())
     }
 
-    /// Overwrites code, which is not writable otherwise.
+    /// Overwrites the thread's code, even though that memory is read-only.
     pub fn patch(self, address: u64, code: &[u8]) -> io::Result<()> {
         for (chunk, address) in code.chunks(8).zip((address..).step_by(8)) {
             let mut word = [0; 8];
             self.read(address, &mut word)?;
             word[..chunk.len()].copy_from_slice(chunk);
             let word = u64::from_ne_bytes(word);
-            // SAFETY: the address belongs to the other process, and the data is a number.
+            // SAFETY: the address belongs to the other process, and the data is an integer, not a pointer.
             check(unsafe { libc::ptrace(libc::PTRACE_POKETEXT, self.0, address, word) })?;
         }
         Ok(())
@@ -255,7 +256,8 @@ impl Tracee {
         Ok(words.map(u64::from_ne_bytes))
     }
 
-    /// Writes 64-bit words, unless the address is null, as it is for an optional result.
+    /// Writes 64-bit words. Does nothing if the address is null, which is how a guest omits an optional output
+    /// argument.
     pub fn write_words<const N: usize>(self, address: u64, words: [u64; N]) -> io::Result<()> {
         if address == 0 {
             return Ok(());

@@ -1,7 +1,7 @@
-//! Stops threads at locks, which make no system call unless they are contended.
+//! Sets breakpoints at lock operations. They are needed because an uncontended lock makes no system call.
 //!
-//! To let a thread pass a breakpoint, the supervisor restores the original instruction. The trap is rearmed when a
-//! thread reaches another breakpoint or begins a turn, and only if that thread may be paused. As a result, no
+//! To let a thread continue past a breakpoint, the supervisor restores the original instruction. The breakpoint is
+//! rearmed only when a thread that may be paused reaches another breakpoint or begins a time slice. As a result, no
 //! instruction is single-stepped, and code that cannot be paused runs at full speed.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +17,7 @@ use crate::platform::thread::{Abort, Id, Outcome, Resume};
 /// The breakpoints in the memory of one process. A child process starts with a copy.
 #[derive(Clone, Default)]
 pub struct Breakpoints {
+    /// Whether the process's code has been searched for synchronization points.
     has_searched: bool,
     by_address: BTreeMap<u64, Breakpoint>,
     /// The addresses at which the original instruction is in place.
@@ -30,7 +31,7 @@ struct Breakpoint {
 }
 
 impl Breakpoints {
-    /// Adds a breakpoint, which takes effect with the next [`arm`](Breakpoints::arm).
+    /// Adds a breakpoint, which takes effect at the next call to [`arm`](Breakpoints::arm).
     fn add(&mut self, tracee: Tracee, address: u64, point: Point) {
         if !self.by_address.contains_key(&address)
             && let Some(original) = code_at(tracee, address).filter(|code| *code != TRAP)
@@ -41,7 +42,7 @@ impl Breakpoints {
         }
     }
 
-    /// Writes the trap of each lifted breakpoint, unless its library has been unloaded.
+    /// Writes the trap instruction for each disarmed breakpoint, unless its library has been unloaded.
     fn arm(&mut self, tracee: Tracee) {
         for address in std::mem::take(&mut self.disarmed) {
             if code_at(tracee, address) == Some(self.by_address[&address].original) {
@@ -58,7 +59,7 @@ fn code_at(tracee: Tracee, address: u64) -> Option<[u8; TRAP.len()]> {
 }
 
 impl Guest {
-    /// Arms the breakpoints for the turn of a thread that may be paused.
+    /// Arms the breakpoints before running a thread that may be paused.
     pub(in crate::platform) fn arm_breakpoints(&mut self, id: Id) {
         if !self.has_other_threads(id) {
             return;
@@ -115,8 +116,8 @@ impl Guest {
         tracee.set_registers(tracee.registers()?.with_jump_to(address))
     }
 
-    /// Returns whether a thread's process has other threads. A single-threaded process needs no breakpoints. It must
-    /// not get any either, because after `vfork` they would be in its parent's memory.
+    /// Returns whether a thread's process has other threads. A single-threaded process needs no breakpoints. Setting
+    /// them would even be harmful, because a `vfork` child shares its parent's memory.
     fn has_other_threads(&self, id: Id) -> bool {
         let process = self.threads[&id].process;
         (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)

@@ -1,12 +1,12 @@
 //! Pauses threads in the middle of their work, so that other threads can overtake them.
 //!
-//! Computation takes no virtual time, so a handler normally ends before the next input arrives. A
-//! pause keeps a thread stopped while time passes, as a busy operating system would. Any schedule
-//! that results is one that Linux could produce too.
+//! Computation takes no virtual time, so a message handler normally finishes before the next input arrives. A pause
+//! keeps a thread stopped while time passes, as a heavily loaded operating system would. Every resulting schedule is
+//! also possible on Linux.
 //!
-//! A thread may be paused before and after a write to a standard stream, at each system call at which it
-//! yields, and at the `breakpoints` that `points` finds around locks. Goroutines need no special
-//! handling: while one thread is paused, Go runs the other goroutines on its remaining threads.
+//! A thread may be paused before and after a write to a standard stream, at any system call that yields, and at lock
+//! operations. Module `points` finds the lock operations, and module `breakpoints` traps them. Goroutines need no
+//! special handling: while one thread is paused, Go runs the other goroutines on its remaining threads.
 
 pub mod breakpoints;
 pub mod points;
@@ -21,30 +21,31 @@ use rand::{RngExt, SeedableRng};
 use super::guest::Guest;
 use super::thread::{Id, Outcome, Resume};
 
-/// The upper bounds of a pause, one of which is sampled for each pause. The short bounds reorder threads at little
-/// cost. The long bound spans the gap between requests at low rates, and the 5 ms after which Python takes its global
-/// lock from a thread. Longer pauses would come close to the timeouts that programs use.
+/// Upper bounds for the length of a pause. Each pause uses a randomly chosen bound. The short bounds reorder threads at
+/// little cost. The long bound exceeds both the gap between requests at low rates and the 5 ms after which Python
+/// forces a thread to release the GIL. Longer pauses would come close to typical application timeouts.
 const MAX_LENGTHS: [Duration; 3] = [
     Duration::from_micros(200),
     Duration::from_millis(2),
     Duration::from_millis(20),
 ];
 
-/// A thread is paused at a location with probability 1/N. For each location and virtual second, the seed
-/// chooses N from these values. N varies because, with the same probability everywhere, pauses early in
-/// a handler would leave no time for later ones.
+/// A thread is paused at a given code location with probability 1/N. N is sampled from these values for each location
+/// and virtual second. If the probability were the same everywhere, pauses early in a handler would use up the time
+/// available for later ones.
 const ODDS: [u32; 3] = [2, 8, 32];
 
-/// Each pause adds this multiple of its length to the guest's debt, which virtual time pays off. Even if every paused
-/// thread holds a lock, the guest is then unblocked three quarters of the time, and no backlog builds up.
+/// Pauses are rate-limited by a debt, which decreases as virtual time passes. Each pause adds this multiple of its
+/// length to the debt. Even if every paused thread holds a lock, the guest can therefore run three quarters of the
+/// time, and no backlog builds up.
 const DEBT_FACTOR: u32 = 4;
 
-/// The highest debt at which another pause may begin. It lets several threads be paused at once. With the constants
-/// above, consecutive pauses add up to less than 30 ms.
+/// No pause begins while the debt exceeds this limit. A nonzero limit lets several threads be paused at once. With the
+/// constants above, consecutive pauses add up to less than 30 ms.
 const MAX_DEBT: Duration = Duration::from_millis(20);
 
-/// The maximum number of locations per turn at which a pause is considered. Each costs a stop, so without a limit, a
-/// loop around a lock would be a thousand times slower. A handler passes about twenty locations.
+/// The maximum number of pause opportunities per time slice. Each opportunity costs a ptrace stop, so without a limit,
+/// a loop around a lock would be a thousand times slower. A typical message handler has about twenty opportunities.
 const CHANCES_PER_TURN: u32 = 64;
 
 /// The state of a guest whose threads may be paused.
@@ -53,9 +54,9 @@ pub struct Preemption {
     /// Whether the guest has written to standard output. Pauses begin only then, because the guest may
     /// still be compiling its program before that.
     has_begun: bool,
-    /// The virtual time at which all pauses so far are paid off.
+    /// The virtual time at which the debt from all previous pauses reaches zero.
     debt_end: Duration,
-    /// The locations at which a paused thread has made another thread spin.
+    /// The code locations that are no longer used for pauses, because a pause there made another thread spin.
     avoided_locations: BTreeSet<u64>,
 }
 
@@ -85,7 +86,7 @@ impl Pause {
     }
 }
 
-/// The number of locations at which the running thread may still be paused in its turn.
+/// The number of pause opportunities that remain in the running thread's time slice.
 pub struct PauseChances(u32);
 
 impl PauseChances {
@@ -93,7 +94,7 @@ impl PauseChances {
         self.0 > 0
     }
 
-    /// Uses up a chance, and returns whether there was one.
+    /// Consumes one opportunity. Returns `false` if none was left.
     fn take(&mut self) -> bool {
         let had_chance = self.any_remain();
         self.0 = self.0.saturating_sub(1);
@@ -109,8 +110,8 @@ impl Guest {
         }
     }
 
-    /// Returns the number of locations at which a turn that begins now may be paused. A turn that begins
-    /// in a spin loop is never paused, because the breakpoints that it passes differ between runs.
+    /// Returns the number of pause opportunities for a time slice that begins now. A slice that begins inside a spin
+    /// loop has none, because the thread would pass different breakpoints in different runs.
     pub(super) fn chances(&self, resume: Resume) -> PauseChances {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
@@ -149,8 +150,8 @@ impl Guest {
 
     /// Removes the threads whose pause ends at this instant from `runnable`, unless no other thread can run.
     ///
-    /// A thread that is paused while it holds an interpreter's global lock releases the lock only after the pause.
-    /// Without this rule, it would reacquire the lock before another thread has made much progress.
+    /// If a thread is paused while holding an interpreter's global lock, it releases the lock only after the pause.
+    /// Without this rule, the thread would reacquire the lock before any other thread had made much progress.
     pub(super) fn let_others_overtake(&self, runnable: &mut Vec<(Id, Resume)>) {
         let was_not_paused = |(id, _): &(Id, Resume)| {
             let pause = self.threads[id].pause;
@@ -161,7 +162,7 @@ impl Guest {
         }
     }
 
-    /// Returns the pauses that have not ended before this instant.
+    /// Returns the pauses that are still in progress or end at this instant.
     fn pauses(&self) -> impl Iterator<Item = Pause> {
         self.threads
             .values()

@@ -1,7 +1,7 @@
 //! Finds the synchronization points in a process's code.
 //!
-//! Go and Rust inline their locks, so the points are the program's atomic instructions. Other languages call the C
-//! library's lock functions. Neither method needs a symbol table.
+//! Go and Rust inline their lock operations, so their synchronization points are the program's atomic instructions.
+//! Other languages call the C library's lock functions. Neither method needs a symbol table.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -14,8 +14,8 @@ use crate::platform::binary::Binary;
 use crate::platform::go::functions as go;
 use crate::platform::kernel::tracee::Tracee;
 
-/// The functions of the C library that release a lock. Python's locks are semaphores, and the last
-/// two lock a stream, as in each `<<` on `std::cout`.
+/// The C library functions that release a lock. `sem_post` is included because Python's locks are semaphores. `fputs`
+/// and `fwrite` lock a stream internally, as happens for each `<<` on `std::cout`.
 const UNLOCK_FUNCTIONS: [&str; 6] = [
     "pthread_mutex_unlock",
     "pthread_rwlock_unlock",
@@ -32,11 +32,11 @@ const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-", "libpthread", "ld-musl"];
 pub enum Point {
     /// A thread may be paused before this instruction.
     Switch,
-    /// One of the [`UNLOCK_FUNCTIONS`] begins here. A thread may be paused where it returns.
+    /// One of the [`UNLOCK_FUNCTIONS`] begins here. A thread may be paused at the function's return address.
     UnlockFunction,
 }
 
-/// The points of the files that have been searched, by their offsets in the file.
+/// A cache of the synchronization points in each file, with their file offsets.
 #[derive(Default)]
 pub struct Points(BTreeMap<Version, Vec<(u64, Point)>>);
 
@@ -49,7 +49,7 @@ struct Version {
 }
 
 impl Points {
-    /// Returns the addresses of the points in a process's program and in its C library.
+    /// Returns the synchronization points in a process's executable and C library, with their addresses.
     pub fn in_process(&mut self, Tracee(id): Tracee) -> Vec<(u64, Point)> {
         let link = format!("/proc/{id}/exe");
         let program = fs::read_link(&link).unwrap_or_default();
@@ -60,7 +60,7 @@ impl Points {
             .filter_map(code_mapping)
         {
             let path = if mapping.path == program {
-                // The link works even if the program has been deleted or replaced.
+                // The `exe` link can be opened even if the executable has been deleted or replaced.
                 Path::new(&link)
             } else if is_c_library(mapping.path) {
                 mapping.path
@@ -119,7 +119,7 @@ fn is_c_library(path: &Path) -> bool {
     C_LIBRARIES.iter().any(|library| name.starts_with(library))
 }
 
-/// Returns the points of a program or a library, by their offsets in the file.
+/// Returns the synchronization points in an executable or a library, with their file offsets.
 fn search(mut binary: Binary) -> Vec<(u64, Point)> {
     let switches = go_switches(&mut binary).or_else(|| rust_switches(&mut binary));
     let (addresses, point) = match switches {
@@ -133,7 +133,7 @@ fn search(mut binary: Binary) -> Vec<(u64, Point)> {
     addresses.into_iter().filter_map(offset_of).collect()
 }
 
-/// Returns the addresses at which a goroutine may be paused, or `None` for another language.
+/// Returns the addresses at which a goroutine may be paused, or `None` if this is not a Go program.
 fn go_switches(binary: &mut Binary) -> Option<Vec<u64>> {
     let functions = go::list(binary)?;
     let entries = functions.iter().filter(|function| function.synchronizes());
@@ -144,7 +144,7 @@ fn go_switches(binary: &mut Binary) -> Option<Vec<u64>> {
     Some(switches)
 }
 
-/// Returns the addresses at which a Rust thread may be paused, or `None` for another language.
+/// Returns the addresses at which a thread may be paused, or `None` if this is not a Rust program.
 fn rust_switches(binary: &mut Binary) -> Option<Vec<u64>> {
     let (_, compilers) = binary.section(".comment")?;
     if !String::from_utf8_lossy(compilers).contains("rustc") {
@@ -154,7 +154,7 @@ fn rust_switches(binary: &mut Binary) -> Option<Vec<u64>> {
     points_around_atomics(binary, functions.into_iter())
 }
 
-/// Returns the addresses around the atomic instructions of these functions.
+/// Returns the addresses before and after the atomic instructions in these functions.
 fn points_around_atomics(
     binary: &mut Binary,
     functions: impl Iterator<Item = Range<u64>>,

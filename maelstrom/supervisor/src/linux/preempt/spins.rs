@@ -1,8 +1,8 @@
-//! Lets a thread wait if it spins on a lock whose holder is paused.
+//! Detects that a thread is spinning on a lock held by a paused thread, and blocks the spinning thread.
 //!
-//! Such a loop makes no system call, so the watchdog interrupts it. The interrupt arrives at an arbitrary instruction,
-//! and must not affect the run. The thread is therefore made to wait only if its registers keep returning to the same
-//! state, which means that it is making no progress.
+//! A spin loop makes no system calls, so the watchdog has to interrupt it. The interrupt arrives at an arbitrary
+//! instruction, and must not affect the run. The thread is therefore blocked only if its registers keep returning to
+//! the same state, which means that it is making no progress.
 
 use super::Pause;
 use crate::platform::arch::Registers;
@@ -10,17 +10,18 @@ use crate::platform::clock::RESOLUTION;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Outcome, Resume, State, Thread};
 
-/// A thread spins if this many of its last [`SAMPLES`] are equal. A spin loop has a few instructions. An
-/// interpreter's loop can repeat a state too, but it has hundreds of instructions.
+/// A thread is considered to be spinning if this many of its last [`SAMPLES`] samples are equal. A spin loop has only a
+/// few instructions, so equal samples are likely. An interpreter's loop can also repeat a state, but it has hundreds of
+/// instructions.
 const EQUAL_SAMPLES: usize = 4;
 const SAMPLES: usize = 8;
 
-/// The registers of the running thread each time that the watchdog interrupted it.
+/// The registers of the running thread, sampled at each watchdog interrupt.
 #[derive(Default)]
 pub struct Samples(Vec<Registers>);
 
 impl Samples {
-    /// Adds a sample, and returns whether the thread spins.
+    /// Adds a sample, and returns whether the thread is spinning.
     pub fn add_and_detect_spin(&mut self, registers: Registers) -> bool {
         self.0.push(registers);
         let recent = self.0.iter().rev().take(SAMPLES);
@@ -29,7 +30,7 @@ impl Samples {
 }
 
 impl Guest {
-    /// Has the watchdog sample a thread's turn if the thread could be waiting for a preempted one.
+    /// Enables spin detection for a thread's time slice if the thread could be waiting for a preempted thread.
     pub(in crate::platform) fn watch_for_spins(&self, id: Id) {
         if self.preemption.as_ref().is_some_and(|it| it.has_begun) {
             let is_ready = |(other, thread): (&Id, &Thread)| {
@@ -41,8 +42,8 @@ impl Guest {
         }
     }
 
-    /// Makes a spinning thread wait until the paused threads have run. Detecting a spin takes 0.1 s of real time, so
-    /// the locations of those pauses are avoided from now on.
+    /// Blocks a spinning thread until the paused threads have run. Detecting a spin takes 0.1 s of real time, so
+    /// threads are never paused at those locations again.
     pub(in crate::platform) fn wait_out_pauses(&mut self) -> Outcome {
         let pauses: Vec<Pause> = self.pauses().collect();
         if let Some(preemption) = &mut self.preemption {

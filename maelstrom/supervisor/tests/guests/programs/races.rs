@@ -1,4 +1,5 @@
-//! Answers each line with the next value of a counter, on a new thread. The argument selects the racy variant.
+//! Replies to each input line with the next value of a counter, using one thread per line. The argument `two-sections`
+//! selects a variant that has a race.
 
 use std::sync::Mutex;
 
