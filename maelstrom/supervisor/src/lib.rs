@@ -57,7 +57,7 @@ pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 /// The CPU time that a thread may use between two ptrace stops before it is considered to be spinning. Even a wrapper
 /// script that compiles the program stops far more often than this. The limit applies to CPU time rather than real
 /// time, so that it is not affected by the load on the machine.
-const MAX_COMPUTATION: Duration = Duration::from_secs(4);
+const DEFAULT_MAX_CPU_TIME: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
 ///
@@ -86,7 +86,7 @@ impl Supervisor {
     ///
     /// Returns [`Error::Unavailable`] on any platform other than Linux on x86-64 or aarch64.
     pub fn new() -> Result<Supervisor, Error> {
-        Supervisor::with_max_computation(MAX_COMPUTATION)
+        Supervisor::with_max_computation(DEFAULT_MAX_CPU_TIME)
     }
 
     /// Returns a supervisor whose guests may use `cpu_time` between two ptrace stops, instead of the default of 4 s.
@@ -127,8 +127,8 @@ impl Supervisor {
     /// Preemption starts once the guest has written to standard output. At locks and writes chosen by the seed, threads
     /// and goroutines are then paused for up to 20 ms of virtual time. Other threads handle new input in the meantime,
     /// which exposes races. The README describes the preemption points and the limits.
-    pub fn set_preemption(&self, preempts: bool) {
-        self.0.set_preemption(preempts);
+    pub fn set_preemption(&self, enabled: bool) {
+        self.0.set_preemption(enabled);
     }
 
     /// Starts a program at the virtual time `now`, and leaves it stopped before its first instruction.

@@ -38,8 +38,8 @@ impl Binary {
 
     /// Returns the addresses of the functions with these names, whether they are exported or not.
     pub fn functions_named(&mut self, names: &[&str]) -> Vec<u64> {
-        let mut addresses = defined_in(self.0.dynamic_symbol_table().ok().flatten(), names);
-        addresses.extend(defined_in(self.0.symbol_table().ok().flatten(), names));
+        let mut addresses = find_defined_functions(self.0.dynamic_symbol_table().ok().flatten(), names);
+        addresses.extend(find_defined_functions(self.0.symbol_table().ok().flatten(), names));
         addresses
     }
 
@@ -51,20 +51,20 @@ impl Binary {
         let (index_address, index) = self.section(".eh_frame_hdr")?;
         let table = index.strip_prefix(&INDEX_FORMAT)?.get(8..)?.to_vec();
         let (frames_address, frames) = self.section(".eh_frame")?;
-        let function = |entry: &[u8]| {
+        let function_range = |entry: &[u8]| {
             let start = index_address.wrapping_add_signed(i32_at(entry, 0)?.into());
-            let description = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
+            let fde_address = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
             // A frame description entry begins with its length, its CIE pointer, and the function's start and size.
-            let fields = frames.get(description.checked_sub(frames_address)? as usize..)?;
-            let described_start = (description + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
+            let fields = frames.get(fde_address.checked_sub(frames_address)? as usize..)?;
+            let fde_function_start = (fde_address + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
             let size = u64::try_from(i32_at(fields, 12)?).ok()?;
-            (described_start == start).then_some(start..start + size)
+            (fde_function_start == start).then_some(start..start + size)
         };
-        Some(table.chunks_exact(8).filter_map(function).collect())
+        Some(table.chunks_exact(8).filter_map(function_range).collect())
     }
 }
 
-fn defined_in(
+fn find_defined_functions(
     table: Option<(SymbolTable<'_, NativeEndian>, StringTable<'_>)>,
     names: &[&str],
 ) -> Vec<u64> {

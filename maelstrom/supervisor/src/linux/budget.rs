@@ -11,20 +11,20 @@ use super::guest::Guest;
 use super::watchdog::cpu_time;
 use crate::Error;
 
-// The following constants are multiples of `max_computation`, the CPU time that a thread may use between two ptrace
+// The following constants are multiples of `max_cpu_time`, the CPU time that a thread may use between two ptrace
 // stops (4 s by default).
 
 /// The CPU time that a guest may use in one virtual second. A program that needs this much could not keep up in real
 /// time either. A higher limit would only delay the error.
-const MAX_PER_SECOND: f64 = 2.0;
+const LIMIT_FACTOR: f64 = 2.0;
 
 /// The limit during startup, when a runtime may load or compile the program. Startup ends with the first output, or
 /// after one virtual second.
-const MAX_AT_START: f64 = 15.0;
+const STARTUP_LIMIT_FACTOR: f64 = 15.0;
 
 /// The real time that must pass in each virtual second before the guest's CPU time is first measured. The measurement
 /// is slow, and nearly all virtual seconds take less real time than this.
-const FIRST_READING_DELAY: f64 = 0.125;
+const FIRST_MEASUREMENT_DELAY_FACTOR: f64 = 0.125;
 
 /// The CPU budget for the current virtual second.
 pub struct Budget {
@@ -33,27 +33,27 @@ pub struct Budget {
     limit: Duration,
     is_starting: bool,
     /// The real time at which the CPU time is next measured.
-    next_reading: Instant,
+    next_measurement: Instant,
     /// The guest's CPU time at the first measurement in this virtual second.
     baseline: Option<Duration>,
 }
 
 impl Budget {
     /// Returns the budget of a guest that starts at the virtual time `now`.
-    pub fn at_start(now: Duration, max_computation: Duration) -> Budget {
+    pub fn at_start(now: Duration, max_cpu_time: Duration) -> Budget {
         Budget {
-            limit: max_computation.mul_f64(MAX_AT_START),
+            limit: max_cpu_time.mul_f64(STARTUP_LIMIT_FACTOR),
             is_starting: true,
-            ..Budget::new(now, max_computation)
+            ..Budget::new(now, max_cpu_time)
         }
     }
 
-    fn new(now: Duration, max_computation: Duration) -> Budget {
+    fn new(now: Duration, max_cpu_time: Duration) -> Budget {
         Budget {
             end: now + Duration::from_secs(1),
-            limit: max_computation.mul_f64(MAX_PER_SECOND),
+            limit: max_cpu_time.mul_f64(LIMIT_FACTOR),
             is_starting: false,
-            next_reading: real_now() + max_computation.mul_f64(FIRST_READING_DELAY),
+            next_measurement: real_now() + max_cpu_time.mul_f64(FIRST_MEASUREMENT_DELAY_FACTOR),
             baseline: None,
         }
     }
@@ -62,11 +62,11 @@ impl Budget {
 impl Guest {
     /// Returns an error if the guest has exceeded its CPU budget for the current virtual second.
     pub(super) fn check_budget(&mut self) -> Result<(), Error> {
-        let has_started = self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
-        if has_started || self.clock.now() >= self.budget.end {
-            self.budget = Budget::new(self.clock.now(), self.shared.max_computation);
+        let has_finished_startup = self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
+        if has_finished_startup || self.clock.now() >= self.budget.end {
+            self.budget = Budget::new(self.clock.now(), self.shared.max_cpu_time);
         }
-        if real_now() < self.budget.next_reading {
+        if real_now() < self.budget.next_measurement {
             return Ok(());
         }
         let total = self.cpu_time();
@@ -76,7 +76,7 @@ impl Guest {
         };
         // A guest runs on one core, so it needs at least `remaining` of real time to exhaust its budget. There is no
         // need to measure again before then.
-        self.budget.next_reading = real_now() + remaining;
+        self.budget.next_measurement = real_now() + remaining;
         Ok(())
     }
 

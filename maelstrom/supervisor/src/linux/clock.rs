@@ -8,20 +8,20 @@ use super::kernel::memory::SharedMemory;
 use crate::WALL_CLOCK_ORIGIN;
 
 // Offsets in the shared memory. The first page holds code, and both clocks count nanoseconds.
-pub const WALL: usize = 4096;
-pub const MONOTONIC: usize = WALL + 8;
-pub const READS_LEFT: usize = WALL + 16;
+pub const WALL_CLOCK_SHM_OFFSET: usize = 4096;
+pub const MONOTONIC_CLOCK_SHM_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 8;
+pub const READS_LEFT_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 16;
 /// The offset of the scratch space, where the supervisor stores arguments for a guest's system calls.
-pub const SCRATCH: usize = 8192;
+pub const SCRATCH_OFFSET: usize = 8192;
 
 /// The number of nanoseconds by which each read advances a clock. It exceeds one microsecond for two reasons: programs
 /// use microsecond timestamps as unique IDs, and .NET keeps doubling a calibration loop until the loop takes more than
 /// one microsecond. A larger tick would put the clocks further ahead of virtual time.
-pub const TICK: i64 = 1100;
+pub const TICK_NANOS: i64 = 1100;
 
 /// The number of clock reads at one virtual time after which a thread is assumed to be spinning on the clock, and is
 /// delayed. Handling a message takes tens of reads. A larger limit would make such loops slower to simulate.
-const FREE_READS: i64 = 500;
+const MAX_UNTRACED_READS: i64 = 500;
 
 /// Timeouts expire on multiples of this duration, which is Linux's default timer slack. Timers that are close together
 /// therefore expire simultaneously, in an order determined by the seed.
@@ -76,54 +76,54 @@ impl Clock {
 
     pub fn advance(&mut self, now: Duration) {
         self.now = self.now.max(now);
-        for (offset, origin) in [(WALL, self.wall_origin), (MONOTONIC, MONOTONIC_ORIGIN)] {
+        for (offset, origin) in [(WALL_CLOCK_SHM_OFFSET, self.wall_origin), (MONOTONIC_CLOCK_SHM_OFFSET, MONOTONIC_ORIGIN)] {
             // Reads may have moved the clock ahead, and it must not go back.
             let reading = nanoseconds(origin + self.now).max(self.memory.load(offset));
             self.memory.store(offset, reading);
         }
-        self.memory.store(READS_LEFT, FREE_READS);
+        self.memory.store(READS_LEFT_OFFSET, MAX_UNTRACED_READS);
     }
 
     pub fn set_offset(&mut self, offset_ms: i64) {
-        let distance = Duration::from_millis(offset_ms.unsigned_abs());
+        let magnitude = Duration::from_millis(offset_ms.unsigned_abs());
         let origin = if offset_ms < 0 {
-            WALL_CLOCK_ORIGIN.saturating_sub(distance)
+            WALL_CLOCK_ORIGIN.saturating_sub(magnitude)
         } else {
-            WALL_CLOCK_ORIGIN + distance
+            WALL_CLOCK_ORIGIN + magnitude
         };
         if origin != self.wall_origin {
             self.wall_origin = origin;
-            self.memory.store(WALL, nanoseconds(origin + self.now));
+            self.memory.store(WALL_CLOCK_SHM_OFFSET, nanoseconds(origin + self.now));
         }
     }
 
     /// Reads the clock `id` and advances it by one tick, just like the guest's vDSO replacement.
     pub fn read(&self, id: i32) -> Duration {
-        let offset = if is_wall_clock(id) { WALL } else { MONOTONIC };
-        let reading = self.memory.load(offset).saturating_add(TICK);
+        let offset = if is_wall_clock(id) { WALL_CLOCK_SHM_OFFSET } else { MONOTONIC_CLOCK_SHM_OFFSET };
+        let reading = self.memory.load(offset).saturating_add(TICK_NANOS);
         self.memory.store(offset, reading);
         self.memory
-            .store(READS_LEFT, self.memory.load(READS_LEFT).saturating_sub(1));
+            .store(READS_LEFT_OFFSET, self.memory.load(READS_LEFT_OFFSET).saturating_sub(1));
         Duration::from_nanos(reading as u64)
     }
 
     /// Returns the wall-clock time without advancing the clock.
     pub fn wall(&self) -> Duration {
-        Duration::from_nanos(self.memory.load(WALL) as u64)
+        Duration::from_nanos(self.memory.load(WALL_CLOCK_SHM_OFFSET) as u64)
     }
 
     /// Resets the guest's allowance of clock reads if it is exhausted. Returns whether it was exhausted.
-    pub fn take_spinning(&self) -> bool {
-        let is_spinning = self.memory.load(READS_LEFT) < 0;
-        if is_spinning {
-            self.memory.store(READS_LEFT, FREE_READS);
+    pub fn reset_reads_if_exhausted(&self) -> bool {
+        let is_exhausted = self.memory.load(READS_LEFT_OFFSET) < 0;
+        if is_exhausted {
+            self.memory.store(READS_LEFT_OFFSET, MAX_UNTRACED_READS);
         }
-        is_spinning
+        is_exhausted
     }
 
     /// Returns the deadline at which the monotonic clock has advanced by `timeout`.
     pub fn after(&self, timeout: Duration) -> Deadline {
-        let reading = Duration::from_nanos(self.memory.load(MONOTONIC) as u64);
+        let reading = Duration::from_nanos(self.memory.load(MONOTONIC_CLOCK_SHM_OFFSET) as u64);
         Deadline::At(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)
     }
 

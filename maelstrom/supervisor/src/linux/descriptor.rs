@@ -29,9 +29,9 @@ impl Drop for ForkBarrier {
 }
 
 impl Descriptor {
-    /// Duplicates the descriptor `number` of the process that `pidfd` refers to.
-    pub fn copy(pidfd: &OwnedFd, number: i32) -> io::Result<Descriptor> {
-        let file = rustix::process::pidfd_getfd(pidfd, number, PidfdGetfdFlags::empty())?;
+    /// Duplicates the descriptor `fd` of the process that `pidfd` refers to.
+    pub fn copy(pidfd: &OwnedFd, fd: i32) -> io::Result<Descriptor> {
+        let file = rustix::process::pidfd_getfd(pidfd, fd, PidfdGetfdFlags::empty())?;
         Descriptor::new(file)
     }
 

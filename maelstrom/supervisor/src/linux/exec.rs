@@ -16,11 +16,11 @@ use super::filter::Filter;
 use super::guest::Guest;
 use super::kernel::memory;
 use super::kernel::tracee::{Stop, Tracee};
-use super::thread::{Abort, Handled, Id, Outcome};
-use super::{denied, failed, unsupported};
+use super::thread::{Abort, HandlerResult, Id, Outcome};
+use super::{denied_error, system_error, unsupported_error};
 
 /// `std::random_device::_M_getval` of libstdc++. It uses `rdseed`, which cannot be trapped.
-const RANDOM_DEVICE: &str = "_ZNSt13random_device9_M_getvalEv";
+const RANDOM_DEVICE_SYMBOL: &str = "_ZNSt13random_device9_M_getvalEv";
 
 /// Returns a path through which a guest can open one of the supervisor's open files.
 pub fn path_for_guest(file: &File) -> String {
@@ -33,7 +33,7 @@ impl Guest {
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
         // Store the path below the stack pointer, where the stack is still unused.
-        let stack = injector.saved.stack_pointer();
+        let stack = injector.saved_registers.stack_pointer();
         let path_address = stack - 256;
         tracee.write(path_address, path.as_bytes())?;
         let file = injector
@@ -41,7 +41,7 @@ impl Guest {
                 Sysno::openat,
                 &[libc::AT_FDCWD as u64, path_address, libc::O_RDWR as u64],
             )?
-            .map_err(failed("share its clock through /proc"))?;
+            .map_err(system_error("share its clock through /proc"))?;
         tracee.write(path_address, &vec![0; path.len()])?;
         let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
@@ -51,17 +51,17 @@ impl Guest {
                 Sysno::mmap,
                 &[SHARED_ADDRESS, size, protection, flags, file, 0],
             )?
-            .map_err(failed("map its clock into the program"))?;
+            .map_err(system_error("map its clock into the program"))?;
         injector.call(Sysno::close, &[file])??;
         injector.finish()?;
 
-        let mut entry = auxiliary_vector(tracee, stack)?;
+        let mut entry = auxiliary_vector_address(tracee, stack)?;
         loop {
             let [key, value] = tracee.read_words(entry)?;
             match key {
                 libc::AT_NULL => return Ok(()),
                 libc::AT_RANDOM => {
-                    tracee.write_words(value, [self.entropy.next_u64(), self.entropy.next_u64()])?
+                    tracee.write_words(value, [self.entropy_rng.next_u64(), self.entropy_rng.next_u64()])?
                 }
                 libc::AT_HWCAP2 => {
                     tracee.write_words(entry, [key, value & !arch::HIDDEN_HWCAP2])?
@@ -77,43 +77,43 @@ impl Guest {
     /// inherit both settings.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
-        let trap_counter = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
-        let trap_result = injector.call(Sysno::prctl, &trap_counter)?;
+        let trap_counter_arguments = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
+        let trap_result = injector.call(Sysno::prctl, &trap_counter_arguments)?;
         if arch::CAN_ALWAYS_TRAP_COUNTER {
-            trap_result.map_err(denied("prctl(PR_SET_TSC)"))?;
+            trap_result.map_err(denied_error("prctl(PR_SET_TSC)"))?;
         }
         injector
             .call(
                 Sysno::prctl,
                 &[libc::PR_SET_NO_NEW_PRIVS as u64, 1, 0, 0, 0],
             )?
-            .map_err(denied("seccomp"))?;
+            .map_err(denied_error("seccomp"))?;
         injector
             .call(Sysno::seccomp, &filter.load(tracee)?)?
-            .map_err(denied("seccomp"))?;
+            .map_err(denied_error("seccomp"))?;
         Ok(injector.finish()?)
     }
 
     /// Handles an executable `mmap`. If it maps libstdc++, the implementation of `random_device` is replaced.
-    pub(super) fn map_code(&mut self, id: Id) -> Handled {
-        let (tracee, arguments) = self.call_of(id);
-        let [_, length, _, flags, number, offset] = arguments;
+    pub(super) fn handle_executable_mmap(&mut self, id: Id) -> HandlerResult {
+        let (tracee, arguments) = self.tracee_and_arguments(id);
+        let [_, length, _, flags, fd, offset] = arguments;
         let is_file = flags as i32 & libc::MAP_ANONYMOUS == 0;
         let Some(replacement) = arch::RANDOM_FUNCTION.filter(|_| is_file) else {
             return Ok(Outcome::PROCEED);
         };
-        let link = format!("/proc/{}/fd/{}", tracee.0, number as i32);
-        let function = std::fs::read_link(&link)
+        let link = format!("/proc/{}/fd/{}", tracee.0, fd as i32);
+        let function_offset = std::fs::read_link(&link)
             .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"))
-            .then(|| file_offset(&link, RANDOM_DEVICE))
+            .then(|| file_offset(&link, RANDOM_DEVICE_SYMBOL))
             .flatten()
-            .filter(|function| (offset..offset.saturating_add(length)).contains(function));
-        let Some(function) = function else {
+            .filter(|function_offset| (offset..offset.saturating_add(length)).contains(function_offset));
+        let Some(function_offset) = function_offset else {
             return Ok(Outcome::PROCEED);
         };
-        let address = self.perform(id, Sysno::mmap, &arguments)?;
+        let address = self.execute_call(id, Sysno::mmap, &arguments)?;
         if address > 0 {
-            tracee.patch(address as u64 + function - offset, replacement)?;
+            tracee.patch(address as u64 + function_offset - offset, replacement)?;
         }
         Ok(Outcome::returning(address))
     }
@@ -121,9 +121,9 @@ impl Guest {
 
 /// Returns the address of a new program's auxiliary vector. On the initial stack, the vector comes after `argc` and the
 /// null-terminated arrays `argv` and `envp`.
-fn auxiliary_vector(tracee: Tracee, stack: u64) -> io::Result<u64> {
-    let [arguments] = tracee.read_words(stack)?;
-    let mut address = stack + 8 * (arguments + 2);
+fn auxiliary_vector_address(tracee: Tracee, stack: u64) -> io::Result<u64> {
+    let [argc] = tracee.read_words(stack)?;
+    let mut address = stack + 8 * (argc + 2);
     while tracee.read_words(address)? != [0] {
         address += 8;
     }
@@ -154,7 +154,7 @@ fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
         let mut page = [0; 4096];
         tracee
             .read(base + image.len() as u64, &mut page)
-            .map_err(failed("read the vDSO"))?;
+            .map_err(system_error("read the vDSO"))?;
         image.extend(page);
         if let Ok(vdso) = ElfBytes::minimal_parse(&image) {
             break vdso;
@@ -164,7 +164,7 @@ fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
         if let Some(offset) = symbol_address(&vdso, name) {
             tracee
                 .patch(base + offset, &arch::jump_to_shared(index))
-                .map_err(denied("a writable vDSO"))?;
+                .map_err(denied_error("a writable vDSO"))?;
         }
     }
     Ok(())
@@ -173,10 +173,10 @@ fn redirect_vdso(tracee: Tracee, base: u64) -> Result<(), Abort> {
 /// Injects system calls into a stopped thread.
 struct Injector {
     tracee: Tracee,
-    saved: Registers,
-    code: [u8; arch::CALL_AND_TRAP.len()],
+    saved_registers: Registers,
+    original_code: [u8; arch::CALL_AND_TRAP.len()],
     /// The signals that arrived during the injected calls. They are sent again afterward.
-    deferred: Vec<i32>,
+    deferred_signals: Vec<i32>,
 }
 
 impl Injector {
@@ -184,29 +184,29 @@ impl Injector {
         let mut header = [0; 5];
         File::open(format!("/proc/{}/exe", tracee.0))?.read_exact_at(&mut header, 0)?;
         if header[elf::abi::EI_CLASS] != elf::abi::ELFCLASS64 {
-            return Err(unsupported("32-bit code").into());
+            return Err(unsupported_error("32-bit code").into());
         }
-        let saved = tracee.registers()?;
-        let mut code = arch::CALL_AND_TRAP;
-        tracee.read(saved.instruction_pointer(), &mut code)?;
-        tracee.patch(saved.instruction_pointer(), &arch::CALL_AND_TRAP)?;
+        let saved_registers = tracee.registers()?;
+        let mut original_code = arch::CALL_AND_TRAP;
+        tracee.read(saved_registers.instruction_pointer(), &mut original_code)?;
+        tracee.patch(saved_registers.instruction_pointer(), &arch::CALL_AND_TRAP)?;
         Ok(Injector {
             tracee,
-            saved,
-            code,
-            deferred: Vec::new(),
+            saved_registers,
+            original_code,
+            deferred_signals: Vec::new(),
         })
     }
 
     /// Executes a system call in the guest, and returns its result.
     fn call(&mut self, call: Sysno, arguments: &[u64]) -> Result<io::Result<u64>, Abort> {
         self.tracee
-            .set_registers(self.saved.calling(call, arguments))?;
+            .set_registers(self.saved_registers.with_call(call, arguments))?;
         loop {
             self.tracee.resume(0)?;
             match self.tracee.wait()? {
                 Stop::Signal(libc::SIGTRAP) => break,
-                Stop::Signal(signal) => self.deferred.push(signal),
+                Stop::Signal(signal) => self.deferred_signals.push(signal),
                 Stop::Exiting | Stop::Ended(_) => return Err(Abort::Exiting),
                 _ => {}
             }
@@ -217,10 +217,10 @@ impl Injector {
 
     fn finish(self) -> io::Result<()> {
         self.tracee
-            .patch(self.saved.instruction_pointer(), &self.code)?;
+            .patch(self.saved_registers.instruction_pointer(), &self.original_code)?;
         self.tracee
-            .set_registers(self.saved.returning(self.saved.result()))?;
-        self.deferred
+            .set_registers(self.saved_registers.with_return(self.saved_registers.result()))?;
+        self.deferred_signals
             .iter()
             .try_for_each(|signal| self.tracee.signal(*signal))
     }

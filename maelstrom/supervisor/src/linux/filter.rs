@@ -15,7 +15,7 @@ use seccompiler::{
 use syscalls::Sysno::{self, *};
 
 use super::arch::{self, FSTATAT, SECCOMP_ARCH, SHARED_ADDRESS};
-use super::clock::SCRATCH;
+use super::clock::SCRATCH_OFFSET;
 use super::kernel::tracee::Tracee;
 
 #[rustfmt::skip]
@@ -59,7 +59,7 @@ impl Filter {
             Filter::Standard => &STANDARD,
             Filter::PolledStdin => &POLLED_STDIN,
         };
-        let header = SHARED_ADDRESS + SCRATCH as u64;
+        let header = SHARED_ADDRESS + SCRATCH_OFFSET as u64;
         let length = program.len() / size_of::<libc::sock_filter>();
         tracee.write_words(header, [length as u64, header + 16])?;
         tracee.write(header + 16, program)?;
@@ -84,14 +84,14 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
     let argument = |index, comparison, value: i32| {
         SeccompCondition::new(index, SeccompCmpArgLen::Dword, comparison, value as u64)
     };
-    let mut harmless_fcntl = vec![
+    let mut untraced_fcntl_conditions = vec![
         argument(1, Ne, libc::F_SETLKW)?,
         argument(1, Ne, libc::F_OFD_SETLKW)?,
         argument(1, Ne, libc::F_GETPIPE_SZ)?,
         argument(1, Ne, libc::F_SETPIPE_SZ)?,
         argument(1, Ne, libc::F_SETFL)?,
     ];
-    let mut conditional = vec![
+    let mut conditional_rules = vec![
         // A short write to a standard stream is atomic, so the watchdog can interrupt it without side effects if the
         // pipe is full. Tracing these writes would add several stops per message.
         (
@@ -119,21 +119,21 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
         (prlimit64, vec![argument(0, Eq, 0)?]),
     ];
     if filter == Filter::PolledStdin {
-        harmless_fcntl.push(argument(0, Ne, 0)?);
-        conditional.push((read, vec![argument(0, Eq, 0)?]));
+        untraced_fcntl_conditions.push(argument(0, Ne, 0)?);
+        conditional_rules.push((read, vec![argument(0, Eq, 0)?]));
         // Do not trace polls with a zero timeout, because Go's runtime makes one before each wait.
-        conditional.push((epoll_pwait, vec![argument(3, Eq, 0)?]));
+        conditional_rules.push((epoll_pwait, vec![argument(3, Eq, 0)?]));
     }
-    conditional.push((fcntl, harmless_fcntl));
+    conditional_rules.push((fcntl, untraced_fcntl_conditions));
 
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> = UNTRACED
         .iter()
         .chain(arch::UNTRACED)
         .map(|call| (call.id().into(), Vec::new()))
         .collect();
-    for (call, conditions) in conditional {
+    for (call, conditions) in conditional_rules {
         rules.insert(call.id().into(), vec![SeccompRule::new(conditions)?]);
     }
-    let (otherwise, on_match) = (SeccompAction::Trace(0), SeccompAction::Allow);
-    SeccompFilter::new(rules, otherwise, on_match, SECCOMP_ARCH)?.try_into()
+    let (on_mismatch, on_match) = (SeccompAction::Trace(0), SeccompAction::Allow);
+    SeccompFilter::new(rules, on_mismatch, on_match, SECCOMP_ARCH)?.try_into()
 }

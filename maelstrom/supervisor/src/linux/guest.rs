@@ -21,22 +21,22 @@ use super::mounts::Inode;
 use super::preempt::Preemption;
 use super::streams::Streams;
 use super::thread::{Abort, Id, Process, Thread};
-use super::{Shared, denied, failed};
+use super::{SharedState, denied_error, system_error};
 use crate::Error;
 
 /// The virtual ID of the first process's parent. It is not 1, because a process whose parent ID is 1 would conclude
 /// that it has been orphaned.
-pub const OUTSIDE: Id = FIRST_IDS.start - 1;
+pub const EXTERNAL_PARENT_ID: Id = FIRST_ID_RANGE.start - 1;
 
 /// The virtual ID of the process that adopts orphans.
-pub const INIT: Id = 1;
+pub const INIT_ID: Id = 1;
 
 /// The range from which the first virtual ID is sampled. Real IDs never exceed 2²², so a virtual ID that leaks to the
 /// kernel cannot refer to an unrelated process.
-pub const FIRST_IDS: std::ops::Range<Id> = 5_000_000..9_000_000;
+pub const FIRST_ID_RANGE: std::ops::Range<Id> = 5_000_000..9_000_000;
 
 pub struct Guest {
-    pub(super) shared: Rc<Shared>,
+    pub(super) shared: Rc<SharedState>,
     pub(super) clock: Clock,
     pub(super) budget: Budget,
     pub(super) streams: Streams,
@@ -51,46 +51,46 @@ pub struct Guest {
     pub(super) last_id: Id,
     seed: u64,
     /// The source of the guest's random bytes.
-    pub(super) entropy: Xoshiro256PlusPlus,
+    pub(super) entropy_rng: Xoshiro256PlusPlus,
     /// The source of scheduling decisions.
-    pub(super) schedule: Xoshiro256PlusPlus,
+    pub(super) scheduler_rng: Xoshiro256PlusPlus,
     /// The time at which the guest must run even if no timeout expires, because it has new input or its suspension
     /// ends.
-    pub(super) due: Option<Duration>,
+    pub(super) pending_wake: Option<Duration>,
     /// The earliest timeout among the guest's threads and timers.
     pub(super) next_timeout: Option<Duration>,
     /// The number of consecutive calls to `run` that ended with the guest being suspended.
-    pub(super) suspensions: u32,
+    pub(super) consecutive_suspensions: u32,
     /// Whether the guest has called `listen` on any socket.
     pub(super) has_listened: bool,
     pub(super) has_created_real_files: bool,
     /// The ports that the guest requested for its sockets, which differ from the real ports.
     pub(super) ports: BTreeMap<Inode, u16>,
     pub(super) exit_status: Option<ExitStatus>,
-    pub(super) refused: BTreeSet<&'static str>,
+    pub(super) refused_calls: BTreeSet<&'static str>,
     pub(super) stops: u64,
 }
 
 impl Guest {
     pub(super) fn start(
-        shared: Rc<Shared>,
+        shared: Rc<SharedState>,
         mut command: Command,
         seed: u64,
         now: Duration,
     ) -> Result<Guest, Error> {
-        let preemption = shared.preempts.get().then(|| Preemption::new(seed));
+        let preemption = shared.preemption_enabled.get().then(|| Preemption::new(seed));
         if preemption.is_some() {
             go::use_four_cores(&mut command);
         } else {
             go::use_one_core(&mut command);
         }
-        let mut entropy = Xoshiro256PlusPlus::seed_from_u64(seed);
-        let id = entropy.random_range(FIRST_IDS);
+        let mut entropy_rng = Xoshiro256PlusPlus::seed_from_u64(seed);
+        let id = entropy_rng.random_range(FIRST_ID_RANGE);
         let mut guest = Guest {
-            budget: Budget::at_start(now, shared.max_computation),
+            budget: Budget::at_start(now, shared.max_cpu_time),
             shared,
-            clock: Clock::new(now).map_err(failed("create shared memory"))?,
-            streams: Streams::connect(&mut command).map_err(failed("create pipes"))?,
+            clock: Clock::new(now).map_err(system_error("create shared memory"))?,
+            streams: Streams::connect(&mut command).map_err(system_error("create pipes"))?,
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
             timers: Timers::default(),
@@ -99,16 +99,16 @@ impl Guest {
             first_process: id,
             last_id: id,
             seed,
-            entropy,
-            schedule: Xoshiro256PlusPlus::seed_from_u64(!seed),
-            due: Some(now),
+            entropy_rng,
+            scheduler_rng: Xoshiro256PlusPlus::seed_from_u64(!seed),
+            pending_wake: Some(now),
             next_timeout: None,
-            suspensions: 0,
+            consecutive_suspensions: 0,
             has_listened: false,
             has_created_real_files: false,
             ports: BTreeMap::new(),
             exit_status: None,
-            refused: BTreeSet::new(),
+            refused_calls: BTreeSet::new(),
             stops: 0,
         };
         let tracee = Tracee(spawn_traced(command)?.id() as i32);
@@ -123,11 +123,11 @@ impl Guest {
 
     fn attach(&mut self, id: Id, tracee: Tracee) -> Result<(), Abort> {
         tracee.wait()?;
-        tracee.set_options().map_err(denied("ptrace"))?;
-        self.add_process(id, tracee, OUTSIDE, id)
-            .map_err(denied("pidfd_open (Linux 5.6 or later)"))?;
+        tracee.set_options().map_err(denied_error("ptrace"))?;
+        self.add_process(id, tracee, EXTERNAL_PARENT_ID, id)
+            .map_err(denied_error("pidfd_open (Linux 5.6 or later)"))?;
         self.descriptor(id, 0)
-            .map_err(denied("pidfd_getfd (Linux 5.6 or later)"))?;
+            .map_err(denied_error("pidfd_getfd (Linux 5.6 or later)"))?;
         self.prepare_program(tracee)?;
         self.poller = Poller::new(tracee);
         let filter = match self.poller {
@@ -140,7 +140,7 @@ impl Guest {
     pub fn write_stdin(&mut self, bytes: &[u8]) {
         if !self.threads.is_empty() {
             self.streams.input.extend(bytes);
-            self.due = Some(self.clock.now());
+            self.pending_wake = Some(self.clock.now());
         }
     }
 
@@ -153,7 +153,7 @@ impl Guest {
     }
 
     pub fn next_wake(&self) -> Option<Duration> {
-        self.due.into_iter().chain(self.next_timeout).min()
+        self.pending_wake.into_iter().chain(self.next_timeout).min()
     }
 
     pub fn run(&mut self, now: Duration) -> Result<(), Error> {
@@ -161,12 +161,12 @@ impl Guest {
             // Reseed the generators at each new virtual time. A cold cache can change how much randomness a guest
             // consumes during startup, and that must not affect the rest of the run.
             let key = self.seed ^ (now.as_nanos() as u64).wrapping_mul(0xd134_2543_de82_ef95);
-            self.entropy = Xoshiro256PlusPlus::seed_from_u64(key);
-            self.schedule = Xoshiro256PlusPlus::seed_from_u64(!key);
+            self.entropy_rng = Xoshiro256PlusPlus::seed_from_u64(key);
+            self.scheduler_rng = Xoshiro256PlusPlus::seed_from_u64(!key);
         }
         self.clock.advance(now);
         self.shared.watchdog.begin_instant();
-        self.due = None;
+        self.pending_wake = None;
         let result = self.run_until_idle().and_then(|()| self.check_budget());
         if result.is_err() || self.exit_status.is_some() {
             self.kill();
@@ -194,7 +194,7 @@ impl Guest {
     }
 
     pub fn refused_calls(&self) -> Vec<&'static str> {
-        self.refused.iter().copied().collect()
+        self.refused_calls.iter().copied().collect()
     }
 
     pub fn has_created_real_files(&self) -> bool {
@@ -209,22 +209,22 @@ impl Guest {
         let timeouts = self
             .threads
             .iter()
-            .filter_map(|(id, thread)| self.deadline_of(*id, thread))
+            .filter_map(|(id, thread)| self.wait_deadline(*id, thread))
             .chain(self.timers.deadlines())
             .map(|deadline| self.clock.expiry(deadline));
         // A suspended guest may have timeouts that have already expired. Defer them until the suspension ends.
-        self.next_timeout = timeouts.min().filter(|_| self.suspensions == 0);
+        self.next_timeout = timeouts.min().filter(|_| self.consecutive_suspensions == 0);
     }
 
     fn kill(&mut self) {
         // Preserve the exit status, because a kill by the supervisor must not be reported as the guest's own exit.
         let exit_status = self.exit_status;
         while let Some(thread) = self.threads.values().next() {
-            self.end_process(thread.process);
+            self.terminate_process(thread.process);
         }
         self.exit_status = exit_status;
         self.timers = Timers::default();
-        self.due = None;
+        self.pending_wake = None;
         self.streams.drain();
     }
 
@@ -233,15 +233,15 @@ impl Guest {
     }
 
     /// Returns the tracee and the system call arguments of a thread that is stopped at a system call.
-    pub(super) fn call_of(&self, id: Id) -> (Tracee, [u64; 6]) {
+    pub(super) fn tracee_and_arguments(&self, id: Id) -> (Tracee, [u64; 6]) {
         let thread = &self.threads[&id];
         (thread.tracee, thread.registers.arguments())
     }
 
-    /// Returns a duplicate of the file descriptor `number` in the process of thread `id`.
-    pub(super) fn descriptor(&self, id: Id, number: u64) -> io::Result<Descriptor> {
+    /// Returns a duplicate of the file descriptor `fd` in the process of thread `id`.
+    pub(super) fn descriptor(&self, id: Id, fd: u64) -> io::Result<Descriptor> {
         let process = &self.processes[&self.threads[&id].process];
-        Descriptor::copy(&process.pidfd, number as i32)
+        Descriptor::copy(&process.pidfd, fd as i32)
     }
 }
 

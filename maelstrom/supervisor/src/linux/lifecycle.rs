@@ -8,14 +8,14 @@ use std::time::Duration;
 use rustix::process::{Pid, PidfdFlags};
 use syscalls::Sysno;
 
-use super::guest::{Guest, INIT};
+use super::guest::{Guest, INIT_ID};
 use super::kernel::tracee::{Stop, Tracee};
 use super::preempt::breakpoints::Breakpoints;
-use super::thread::{Abort, Event, Handled, Id, Outcome, Process, Resume, Thread, Wait};
-use super::unsupported;
+use super::thread::{Abort, Event, HandlerResult, Id, Outcome, Process, Resume, Thread, Wait};
+use super::unsupported_error;
 
 /// The interval, in real time, at which the supervisor polls an `execve` that has to terminate other threads.
-const EXEC_POLL: Duration = Duration::from_micros(100);
+const EXEC_POLL_INTERVAL: Duration = Duration::from_micros(100);
 
 impl Guest {
     pub(super) fn add_process(
@@ -32,7 +32,7 @@ impl Guest {
             parent,
             group,
             status: None,
-            examined_calls: BTreeSet::new(),
+            inspected_call_sites: BTreeSet::new(),
             breakpoints: Breakpoints::default(),
             has_new_signal: false,
         };
@@ -41,11 +41,11 @@ impl Guest {
     }
 
     /// Handles `clone`.
-    pub(super) fn clone_thread(&mut self, id: Id) -> Handled {
-        let (tracee, [flags, _, parent_word, child_word, ..]) = self.call_of(id);
+    pub(super) fn clone_thread(&mut self, id: Id) -> HandlerResult {
+        let (tracee, [flags, _, parent_tid_address, child_tid_address, ..]) = self.tracee_and_arguments(id);
         let has_flag = |flag: i32| flags as i32 & flag != 0;
         if has_flag(libc::CLONE_UNTRACED | libc::CLONE_PARENT | libc::CLONE_NEWPID) {
-            return Err(unsupported(format!("clone with the flags {flags:#x}")).into());
+            return Err(unsupported_error(format!("clone with the flags {flags:#x}")).into());
         }
         tracee.resume_to_call(0)?;
         if self.next_stop(tracee)? != Stop::Clone {
@@ -70,24 +70,24 @@ impl Guest {
         }
         // The kernel has stored the real ID at these addresses, so overwrite it.
         if has_flag(libc::CLONE_PARENT_SETTID) {
-            tracee.write_i32(parent_word, new_id)?;
+            tracee.write_i32(parent_tid_address, new_id)?;
         }
         if has_flag(libc::CLONE_CHILD_SETTID) {
-            new_tracee.write_i32(child_word, new_id)?;
+            new_tracee.write_i32(child_tid_address, new_id)?;
         }
         if has_flag(libc::CLONE_CHILD_CLEARTID) {
-            self.thread(new_id).exit_futex = child_word;
+            self.thread(new_id).exit_futex = child_tid_address;
         }
-        let finish = Resume::FinishClone(new_id);
+        let resume = Resume::FinishClone(new_id);
         Ok(if has_flag(libc::CLONE_VFORK) {
-            Outcome::Wait(Wait::new(Event::VforkDone(new_id), finish).on_signal(None))
+            Outcome::Wait(Wait::new(Event::VforkDone(new_id), resume).on_signal(None))
         } else {
-            Outcome::Yield(finish)
+            Outcome::Yield(resume)
         })
     }
 
     /// Handles `execve` and `execveat`.
-    pub(super) fn execute(&mut self, id: Id, call: Sysno) -> Handled {
+    pub(super) fn handle_execve(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let Thread {
             tracee,
             process,
@@ -95,7 +95,7 @@ impl Guest {
             ..
         } = *self.thread(id);
         let leader = self.processes[&process].leader;
-        tracee.set_registers(registers.calling(call, &self.translate(id, call)?.arguments))?;
+        tracee.set_registers(registers.with_call(call, &self.translate_paths(id, call)?.arguments))?;
         tracee.resume_to_call(0)?;
         let stop = if self.threads_of(process).len() == 1 {
             self.next_stop(tracee)?
@@ -110,7 +110,7 @@ impl Guest {
         self.threads.insert(process, Thread::new(leader, process));
         self.timers.remove_posix_timers(process);
         if let Some(process) = self.processes.get_mut(&process) {
-            process.examined_calls.clear();
+            process.inspected_call_sites.clear();
             process.breakpoints = Breakpoints::default();
         }
         self.finish_call(leader)?;
@@ -136,7 +136,7 @@ impl Guest {
                     Some(Stop::Exec) => return Ok(Stop::Exec),
                     Some(Stop::Call) if *tracee == caller => return Ok(Stop::Call),
                     Some(Stop::Exiting) => drop(tracee.resume(0)),
-                    Some(Stop::Ended(status)) => self.forget_reaped(*tracee, status),
+                    Some(Stop::Ended(status)) => self.remove_reaped_thread(*tracee, status),
                     _ => {}
                 }
             }
@@ -144,20 +144,20 @@ impl Guest {
             if self.processes[&process].status.is_some() {
                 return Err(Abort::Exiting);
             }
-            std::thread::sleep(EXEC_POLL);
+            std::thread::sleep(EXEC_POLL_INTERVAL);
         }
     }
 
     /// Handles `exit`, which terminates only the calling thread.
-    pub(super) fn exit_thread(&mut self, id: Id) -> Handled {
+    pub(super) fn exit_thread(&mut self, id: Id) -> HandlerResult {
         let Thread {
             tracee,
             process,
             exit_futex,
             ..
         } = *self.thread(id);
-        let remaining = self.threads_of(process).len() - 1;
-        if remaining == 0 {
+        let remaining_threads = self.threads_of(process).len() - 1;
+        if remaining_threads == 0 {
             return Ok(Outcome::PROCEED);
         }
         if exit_futex != 0 {
@@ -174,14 +174,14 @@ impl Guest {
         }
         tracee.reap()?;
         self.threads.remove(&id);
-        if remaining == 1 {
+        if remaining_threads == 1 {
             self.wake_where(|owner, event| owner == process && matches!(event, Event::LastThread));
         }
         Ok(Outcome::Gone)
     }
 
     /// Kills a process unless it is exiting already, reaps its threads and notifies its parent.
-    pub(super) fn end_process(&mut self, process: Id) {
+    pub(super) fn terminate_process(&mut self, process: Id) {
         if let Some(leader) = self.threads.get(&process) {
             // This does not change the status of a process that is exiting.
             let _ = leader.tracee.signal_process(libc::SIGKILL);
@@ -191,7 +191,7 @@ impl Guest {
         for id in self.threads_of(process).into_iter().rev() {
             let tracee = self.thread(id).tracee;
             if let Ok(status) = tracee.reap() {
-                self.forget_reaped(tracee, status);
+                self.remove_reaped_thread(tracee, status);
             }
             self.threads.remove(&id);
         }
@@ -200,17 +200,17 @@ impl Guest {
             .retain(|_, child| child.parent != process || child.status.is_none());
         for child in self.processes.values_mut() {
             if child.parent == process {
-                child.parent = INIT;
+                child.parent = INIT_ID;
             }
         }
 
-        let Some(parent) = self.processes.get(&process).map(|ended| ended.parent) else {
+        let Some(parent) = self.processes.get(&process).map(|exited_process| exited_process.parent) else {
             return;
         };
         if !self.processes.contains_key(&parent) {
             self.processes.remove(&process);
         }
-        self.note_signal(parent);
+        self.record_signal(parent);
         self.wake_where(|owner, event| match event {
             Event::ChildExit => owner == parent,
             Event::VforkDone(child) => *child == process,
@@ -219,7 +219,7 @@ impl Guest {
     }
 
     /// Removes a reaped thread, whose real ID is no longer valid. If it led a process, records the exit status.
-    pub(super) fn forget_reaped(&mut self, tracee: Tracee, status: ExitStatus) {
+    pub(super) fn remove_reaped_thread(&mut self, tracee: Tracee, status: ExitStatus) {
         self.threads.retain(|_, thread| thread.tracee != tracee);
         for (id, process) in &mut self.processes {
             if process.leader == tracee && process.status.is_none() {

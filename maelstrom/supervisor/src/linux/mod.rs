@@ -32,34 +32,34 @@ use std::time::Duration;
 
 use crate::{Error, Unavailable};
 pub use guest::Guest;
-use kernel::cpu::Pin;
+use kernel::cpu::PinGuard;
 use mounts::Mounts;
-use preempt::points::Points;
+use preempt::points::SyncPointCache;
 use watchdog::Watchdog;
 
 /// The state that a supervisor shares with its guests. Holding it in an `Rc` makes a guest `!Send`, which keeps the
 /// guest on the thread that traces it.
-struct Shared {
+struct SharedState {
     watchdog: Watchdog,
-    max_computation: Duration,
+    max_cpu_time: Duration,
     mounts: RefCell<Mounts>,
-    preempts: Cell<bool>,
-    points: RefCell<Points>,
-    _pin: Pin,
+    preemption_enabled: Cell<bool>,
+    points: RefCell<SyncPointCache>,
+    _pin: PinGuard,
 }
 
-pub struct Supervisor(Rc<Shared>);
+pub struct Supervisor(Rc<SharedState>);
 
 impl Supervisor {
-    pub fn new(max_computation: Duration) -> Result<Supervisor, Error> {
+    pub fn new(max_cpu_time: Duration) -> Result<Supervisor, Error> {
         // Start the watchdog thread first, so that it does not inherit this thread's CPU affinity.
-        let watchdog = Watchdog::start(max_computation).map_err(failed("start its watchdog"))?;
-        let _pin = Pin::to_least_used_core().map_err(failed("pin its thread to a core"))?;
-        Ok(Supervisor(Rc::new(Shared {
+        let watchdog = Watchdog::start(max_cpu_time).map_err(system_error("start its watchdog"))?;
+        let _pin = PinGuard::to_least_used_core().map_err(system_error("pin its thread to a core"))?;
+        Ok(Supervisor(Rc::new(SharedState {
             watchdog,
-            max_computation,
+            max_cpu_time,
             mounts: RefCell::default(),
-            preempts: Cell::new(false),
+            preemption_enabled: Cell::new(false),
             points: RefCell::default(),
             _pin,
         })))
@@ -69,15 +69,15 @@ impl Supervisor {
         let mut mounts = self.0.mounts.borrow_mut();
         mounts
             .add(directory, name)
-            .map_err(failed("read a directory"))
+            .map_err(system_error("read a directory"))
     }
 
     pub fn divert_temporary_files(&self, directory: &Path) {
-        self.0.mounts.borrow_mut().temporary = Some(directory.to_owned());
+        self.0.mounts.borrow_mut().temporary_directory = Some(directory.to_owned());
     }
 
-    pub fn set_preemption(&self, preempts: bool) {
-        self.0.preempts.set(preempts);
+    pub fn set_preemption(&self, preemption_enabled: bool) {
+        self.0.preemption_enabled.set(preemption_enabled);
     }
 
     pub fn start(&self, command: Command, seed: u64, now: Duration) -> Result<Guest, Error> {
@@ -86,7 +86,7 @@ impl Supervisor {
 }
 
 /// Returns a function that turns a kernel error into [`Error::System`].
-fn failed<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error {
+fn system_error<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error {
     move |source| Error::System {
         action,
         source: source.into(),
@@ -94,7 +94,7 @@ fn failed<E: Into<io::Error>>(action: &'static str) -> impl Fn(E) -> Error {
 }
 
 /// Returns a function that turns a kernel error into [`Unavailable::Denied`].
-fn denied<E: Into<io::Error>>(facility: &'static str) -> impl Fn(E) -> Error {
+fn denied_error<E: Into<io::Error>>(facility: &'static str) -> impl Fn(E) -> Error {
     move |source| {
         Error::Unavailable(Unavailable::Denied {
             facility,
@@ -103,6 +103,6 @@ fn denied<E: Into<io::Error>>(facility: &'static str) -> impl Fn(E) -> Error {
     }
 }
 
-fn unsupported(what: impl Into<String>) -> Error {
+fn unsupported_error(what: impl Into<String>) -> Error {
     Error::Unsupported { what: what.into() }
 }

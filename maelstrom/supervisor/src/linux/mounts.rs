@@ -42,16 +42,16 @@ impl From<&Stat> for Inode {
 
 /// The timestamps of a file, according to the guest's wall clock. Reading the file does not update them.
 #[derive(Clone, Copy)]
-pub struct Times {
+pub struct Timestamps {
     pub created: Duration,
     pub accessed: Duration,
     pub modified: Duration,
     pub changed: Duration,
 }
 
-impl Times {
-    fn all(time: Duration) -> Times {
-        Times {
+impl Timestamps {
+    fn all(time: Duration) -> Timestamps {
+        Timestamps {
             created: time,
             accessed: time,
             modified: time,
@@ -61,28 +61,28 @@ impl Times {
 }
 
 struct Mount {
-    guest_view: PathBuf,
-    real: PathBuf,
+    guest_path: PathBuf,
+    real_path: PathBuf,
 }
 
 #[derive(Default)]
 pub struct Mounts {
     mounts: Vec<Mount>,
     /// The directory to which temporary files in `/tmp` are redirected.
-    pub temporary: Option<PathBuf>,
+    pub temporary_directory: Option<PathBuf>,
     /// The names of the redirected files.
-    diverted: BTreeSet<OsString>,
+    redirected_names: BTreeSet<OsString>,
     /// The timestamps of every file in the mounted directories. When a file is deleted, its entry remains until a guest
     /// creates another file with the same inode.
-    files: BTreeMap<Inode, Times>,
+    files: BTreeMap<Inode, Timestamps>,
 }
 
 impl Mounts {
-    pub fn add(&mut self, real: &Path, guest_view: &Path) -> io::Result<()> {
-        let real = real.canonicalize()?;
-        self.register_existing_files(&real)?;
-        let guest_view = guest_view.to_owned();
-        self.mounts.push(Mount { guest_view, real });
+    pub fn add(&mut self, real_path: &Path, guest_path: &Path) -> io::Result<()> {
+        let real_path = real_path.canonicalize()?;
+        self.register_existing_files(&real_path)?;
+        let guest_path = guest_path.to_owned();
+        self.mounts.push(Mount { guest_path, real_path });
         Ok(())
     }
 
@@ -90,7 +90,7 @@ impl Mounts {
     fn register_existing_files(&mut self, path: &Path) -> io::Result<()> {
         let file = path.symlink_metadata()?;
         self.files
-            .insert(Inode::from(&file), Times::all(WALL_CLOCK_ORIGIN));
+            .insert(Inode::from(&file), Timestamps::all(WALL_CLOCK_ORIGIN));
         if file.is_dir() {
             for entry in fs::read_dir(path)? {
                 self.register_existing_files(&entry?.path())?;
@@ -101,9 +101,9 @@ impl Mounts {
 
     /// Redirects a temporary file that a guest is about to create, if the file is directly in `/tmp` and does not exist
     /// yet.
-    pub fn divert(&mut self, path: &Path) {
+    pub fn redirect_temporary_file(&mut self, path: &Path) {
         if path.parent() == Some(Path::new(TMP)) && path.symlink_metadata().is_err() {
-            self.diverted.extend(path.file_name().map(OsStr::to_owned));
+            self.redirected_names.extend(path.file_name().map(OsStr::to_owned));
         }
     }
 
@@ -113,28 +113,28 @@ impl Mounts {
             .strip_prefix(TMP)
             .ok()
             .and_then(|rest| rest.iter().next());
-        if name.is_some_and(|name| self.diverted.contains(name)) {
-            return replace_prefix(path, Path::new(TMP), self.temporary.as_ref()?);
+        if name.is_some_and(|name| self.redirected_names.contains(name)) {
+            return replace_prefix(path, Path::new(TMP), self.temporary_directory.as_ref()?);
         }
         self.mounts
             .iter()
-            .find_map(|mount| replace_prefix(path, &mount.guest_view, &mount.real))
+            .find_map(|mount| replace_prefix(path, &mount.guest_path, &mount.real_path))
     }
 
     /// Translates a real path to the path that a guest sees, if it is in a mounted directory.
     pub fn guest_path(&self, path: &Path) -> Option<PathBuf> {
         self.mounts
             .iter()
-            .find_map(|mount| replace_prefix(path, &mount.real, &mount.guest_view))
+            .find_map(|mount| replace_prefix(path, &mount.real_path, &mount.guest_path))
     }
 
     /// Returns the timestamps of a file, if it is in a mounted directory.
-    pub fn times(&mut self, file: Inode) -> Option<&mut Times> {
+    pub fn times(&mut self, file: Inode) -> Option<&mut Timestamps> {
         self.files.get_mut(&file)
     }
 
     /// Records that the contents of a file have changed.
-    pub fn note_write(&mut self, file: Inode, now: Duration) {
+    pub fn record_write(&mut self, file: Inode, now: Duration) {
         if let Some(times) = self.times(file) {
             (times.modified, times.changed) = (now, now);
         }
@@ -142,21 +142,21 @@ impl Mounts {
 
     /// Records that `path` was added to or removed from its parent directory. Returns whether that directory is
     /// mounted.
-    pub fn note_entry(&mut self, path: &Path, now: Duration) -> bool {
+    pub fn record_entry_change(&mut self, path: &Path, now: Duration) -> bool {
         let Some(directory) = path.parent().and_then(|parent| parent.metadata().ok()) else {
             return false;
         };
-        self.note_write(Inode::from(&directory), now);
+        self.record_write(Inode::from(&directory), now);
         self.files.contains_key(&Inode::from(&directory))
     }
 
     /// Records that a file was created at `path`. Returns whether it is in a mounted directory.
-    pub fn note_creation(&mut self, path: &Path, now: Duration) -> bool {
-        let is_mounted = self.note_entry(path, now);
+    pub fn record_creation(&mut self, path: &Path, now: Duration) -> bool {
+        let is_mounted = self.record_entry_change(path, now);
         if let Ok(file) = path.symlink_metadata() {
             self.files.remove(&Inode::from(&file));
             self.files
-                .extend(is_mounted.then(|| (Inode::from(&file), Times::all(now))));
+                .extend(is_mounted.then(|| (Inode::from(&file), Timestamps::all(now))));
         }
         is_mounted
     }
@@ -170,7 +170,7 @@ fn replace_prefix(path: &Path, old: &Path, new: &Path) -> Option<PathBuf> {
         .as_bytes()
         .strip_prefix(old.as_os_str().as_bytes())
         .filter(|rest| rest.is_empty() || rest.starts_with(b"/"))?;
-    let mut replaced = new.as_os_str().to_owned();
-    replaced.push(OsStr::from_bytes(rest));
-    Some(replaced.into())
+    let mut new_path = new.as_os_str().to_owned();
+    new_path.push(OsStr::from_bytes(rest));
+    Some(new_path.into())
 }

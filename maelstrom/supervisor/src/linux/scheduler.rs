@@ -11,20 +11,20 @@ use syscalls::Sysno;
 
 use super::clock::RESOLUTION;
 use super::descriptor::poll_now;
-use super::failed;
+use super::system_error;
 use super::go::poller::Poller;
 use super::guest::Guest;
 use super::kernel::tracee::{Stop, Tracee};
-use super::preempt::PauseChances;
-use super::preempt::spins::Samples;
-use super::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, State, Thread, Wait};
+use super::preempt::PauseOpportunities;
+use super::preempt::spins::RegisterSamples;
+use super::thread::{Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, State, Thread, Wait};
 use super::watchdog::Alarm;
 use crate::Error;
 
 /// A guest is suspended after this many context switches, or this many bytes of output, at one virtual time. Otherwise,
 /// threads that keep waking each other or keep printing would prevent virtual time from advancing.
 const MAX_SWITCHES: u32 = 1000;
-const MAX_OUTPUT: usize = 1 << 20;
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
 
 /// The longest suspension. Consecutive suspensions start at [`RESOLUTION`] and double up to this length. A burst of
 /// work is therefore barely delayed, and a guest that is never idle uses about as much CPU time as it would without
@@ -38,7 +38,7 @@ const PREEMPTION_ODDS: u32 = 4;
 
 /// The number of times that a thread may poll or yield without blocking. Event loops do so a few times per message. A
 /// thread that exceeds this limit is considered to be in a busy loop, and is delayed at each further poll.
-const FREE_POLLS: u32 = 64;
+const BUSY_LOOP_THRESHOLD: u32 = 64;
 
 /// The longest delay per iteration of a busy loop. A longer delay would make the loop's timers noticeably late.
 const MAX_BUSY_WAIT: Duration = Duration::from_millis(1);
@@ -48,75 +48,75 @@ const MAX_BUSY_WAIT: Duration = Duration::from_millis(1);
 const ERESTARTSYS: i64 = 512;
 
 /// The state of the running thread's time slice.
-struct Turn {
+struct TimeSlice {
     /// Whether the time slice ends at the thread's next write to a standard stream.
     yields_at_write: bool,
     /// Whether the thread has filled an output pipe. The pipes are then drained before each write.
     has_filled_pipe: bool,
     /// The number of output bytes that were buffered when the time slice began.
-    buffered: usize,
-    chances: PauseChances,
+    initial_output_len: usize,
+    opportunities: PauseOpportunities,
     /// The standard stream that the kernel is writing to, if the thread may be paused afterwards.
     pending_write: Option<u64>,
-    samples: Samples,
+    samples: RegisterSamples,
 }
 
 impl Thread {
     /// Returns whether the thread has polled or yielded too often without blocking.
     pub(super) fn is_in_busy_loop(&self) -> bool {
-        self.idle_polls >= FREE_POLLS
+        self.idle_polls >= BUSY_LOOP_THRESHOLD
     }
 }
 
 impl Guest {
     pub(super) fn run_until_idle(&mut self) -> Result<(), Error> {
         self.fire_timers()?;
-        let buffered = self.streams.buffered();
+        let initial_output_len = self.streams.buffered_output_len();
         for switches in 0.. {
-            let mut runnable = self.runnable().map_err(failed("poll descriptors"))?;
+            let mut runnable = self.runnable_threads().map_err(system_error("poll descriptors"))?;
             if runnable.is_empty() || self.exit_status.is_some() {
-                self.suspensions = 0;
+                self.consecutive_suspensions = 0;
                 break;
             }
-            if switches == MAX_SWITCHES || self.streams.buffered() - buffered > MAX_OUTPUT {
-                let length = RESOLUTION * (1 << self.suspensions.min(16));
-                self.due = Some(self.clock.now() + length.min(MAX_SUSPENSION));
-                self.suspensions += 1;
+            if switches == MAX_SWITCHES || self.streams.buffered_output_len() - initial_output_len > MAX_OUTPUT_BYTES {
+                let duration = RESOLUTION * (1 << self.consecutive_suspensions.min(16));
+                self.pending_wake = Some(self.clock.now() + duration.min(MAX_SUSPENSION));
+                self.consecutive_suspensions += 1;
                 break;
             }
-            let is_alone = runnable.len() == 1;
-            self.let_others_overtake(&mut runnable);
+            let is_only_runnable = runnable.len() == 1;
+            self.deprioritize_paused_threads(&mut runnable);
             // Consume randomness only if several threads are runnable, so that single-threaded work, such as filling a
             // cache, does not affect later scheduling decisions.
             let ((id, resume), yields_at_write) = match runnable[..] {
                 [only] => (only, false),
                 _ => (
-                    runnable[self.schedule.random_range(0..runnable.len())],
-                    self.schedule.random_ratio(1, PREEMPTION_ODDS),
+                    runnable[self.scheduler_rng.random_range(0..runnable.len())],
+                    self.scheduler_rng.random_ratio(1, PREEMPTION_ODDS),
                 ),
             };
-            self.reset_fast_paths(is_alone);
+            self.reset_fast_paths(is_only_runnable);
             self.run_thread(id, resume, yields_at_write)?;
         }
         Ok(())
     }
 
     /// Transfers pending input and output, and returns the threads that can run now.
-    fn runnable(&mut self) -> io::Result<Vec<(Id, Resume)>> {
-        self.streams.feed();
-        let with_ready_files = self.poll_files()?;
+    fn runnable_threads(&mut self) -> io::Result<Vec<(Id, Resume)>> {
+        self.streams.feed_stdin();
+        let ready_thread_ids = self.poll_files()?;
         let has_expired = |(id, thread): (&Id, &Thread)| {
-            let deadline = self.deadline_of(*id, thread)?;
+            let deadline = self.wait_deadline(*id, thread)?;
             self.clock.has_expired(deadline).then_some(*id)
         };
-        let expired: Vec<Id> = self.threads.iter().filter_map(has_expired).collect();
+        let expired_thread_ids: Vec<Id> = self.threads.iter().filter_map(has_expired).collect();
         let mut runnable = Vec::new();
         for (id, thread) in &mut self.threads {
             let resume = match &thread.state {
                 State::Ready(resume) => Some(*resume),
-                State::Waiting(wait) if with_ready_files.contains(id) => Some(wait.on_event),
-                State::Waiting(wait) if expired.contains(id) => Some(wait.on_timeout),
-                State::Waiting(_) => thread.interruption(),
+                State::Waiting(wait) if ready_thread_ids.contains(id) => Some(wait.on_event),
+                State::Waiting(wait) if expired_thread_ids.contains(id) => Some(wait.on_timeout),
+                State::Waiting(_) => thread.check_signal_interruption(),
             };
             runnable.extend(resume.map(|resume| (*id, resume)));
         }
@@ -136,19 +136,19 @@ impl Guest {
     fn poll_files(&mut self) -> io::Result<Vec<Id>> {
         let outputs = &self.streams.outputs;
         let mut files = Vec::with_capacity(8);
-        files.extend(outputs.iter().map(|o| PollFd::new(&o.pipe, PollFlags::IN)));
-        let mut owners = Vec::new();
+        files.extend(outputs.iter().map(|output| PollFd::new(&output.pipe, PollFlags::IN)));
+        let mut waiter_ids = Vec::new();
         for (id, thread) in &self.threads {
-            if let Some(Event::Files(awaited)) = thread.wait().map(|wait| &wait.event) {
-                files.extend(awaited.iter().map(|(file, on)| PollFd::new(file, *on)));
-                owners.extend(awaited.iter().map(|_| *id));
+            if let Some(Event::Files(awaited_files)) = thread.wait().map(|wait| &wait.event) {
+                files.extend(awaited_files.iter().map(|(file, events)| PollFd::new(file, *events)));
+                waiter_ids.extend(awaited_files.iter().map(|_| *id));
             }
         }
         poll_now(&mut files)?;
 
         let has_output = [0, 1].map(|index| files[index].revents().contains(PollFlags::IN));
         let mut results = files[outputs.len()..].iter();
-        owners.retain(|_| results.next().is_some_and(|f| !f.revents().is_empty()));
+        waiter_ids.retain(|_| results.next().is_some_and(|file| !file.revents().is_empty()));
         let mut was_drained = false;
         for (output, has_output) in self.streams.outputs.iter_mut().zip(has_output) {
             if has_output {
@@ -165,7 +165,7 @@ impl Guest {
         {
             return self.poll_files();
         }
-        Ok(owners)
+        Ok(waiter_ids)
     }
 
     /// Runs a thread until it yields, blocks or exits.
@@ -178,36 +178,36 @@ impl Guest {
         let thread = self.thread(id);
         let process = thread.process;
         thread.state = State::Ready(Resume::Proceed);
-        if thread.signals == Pending::Blocked {
-            thread.signals = Pending::Possible;
+        if thread.pending_signals == PendingSignals::Blocked {
+            thread.pending_signals = PendingSignals::Possible;
         }
-        let mut turn = Turn {
+        let mut time_slice = TimeSlice {
             yields_at_write,
             has_filled_pipe: false,
-            buffered: self.streams.buffered(),
-            chances: self.chances(resume),
+            initial_output_len: self.streams.buffered_output_len(),
+            opportunities: self.pause_opportunities(resume),
             pending_write: None,
-            samples: Samples::default(),
+            samples: RegisterSamples::default(),
         };
         self.watch_for_spins(id);
-        if turn.chances.any_remain() {
+        if time_slice.opportunities.any_remain() {
             self.arm_breakpoints(id);
         }
         loop {
-            let mut handled = self.step(id, resume, &mut turn);
-            if let Ok(Outcome::Yield(next)) = handled {
+            let mut result = self.run_to_next_stop(id, resume, &mut time_slice);
+            if let Ok(Outcome::Yield(next)) = result {
                 let location = self.thread(id).registers.instruction_pointer();
-                handled = self
-                    .pause_at(id, location, &mut turn.chances, next)
-                    .map_or(handled, Ok);
+                result = self
+                    .maybe_pause(id, location, &mut time_slice.opportunities, next)
+                    .map_or(result, Ok);
             }
-            match handled {
+            match result {
                 Ok(Outcome::Continue(next)) => resume = next,
                 Err(Abort::Errno(errno)) => resume = Resume::error(errno),
                 Ok(Outcome::Yield(next)) => break self.thread(id).state = State::Ready(next),
                 Ok(Outcome::Wait(wait)) => break self.thread(id).state = State::Waiting(wait),
                 Ok(Outcome::Gone) => break,
-                Err(Abort::Exiting) => break self.end_process(process),
+                Err(Abort::Exiting) => break self.terminate_process(process),
                 Err(Abort::Fatal(error)) => return Err(error),
             }
         }
@@ -216,23 +216,23 @@ impl Guest {
     }
 
     /// Resumes a thread, and handles its next ptrace stop.
-    fn step(&mut self, id: Id, resume: Resume, turn: &mut Turn) -> Handled {
+    fn run_to_next_stop(&mut self, id: Id, resume: Resume, time_slice: &mut TimeSlice) -> HandlerResult {
         let thread = self.thread(id);
         let (tracee, process, registers) = (thread.tracee, thread.process, thread.registers);
         match resume {
             Resume::Proceed | Resume::Spin => {}
-            Resume::Return(result) => tracee.set_registers(registers.returning(result))?,
-            Resume::Restart => tracee.set_registers(registers.restarting())?,
+            Resume::Return(result) => tracee.set_registers(registers.with_return(result))?,
+            Resume::Restart => tracee.set_registers(registers.with_restart())?,
             Resume::Retry => return self.handle_call(id),
             Resume::InterruptSleep { end, address } => {
                 return self.interrupt_sleep(id, end, address);
             }
             Resume::Interrupt => {
                 // Run `getuid` instead of the guest's own call, which could block or contain a virtual ID.
-                self.perform(id, Sysno::getuid, &[])?;
-                return Ok(Outcome::Continue(Resume::InterruptPerformed));
+                self.execute_call(id, Sysno::getuid, &[])?;
+                return Ok(Outcome::Continue(Resume::InterruptAfterAttempt));
             }
-            Resume::InterruptPerformed => {
+            Resume::InterruptAfterAttempt => {
                 tracee.set_registers(registers.with_result(-ERESTARTSYS))?
             }
             Resume::FinishSelect { end } => return self.finish_select(id, end),
@@ -245,10 +245,10 @@ impl Guest {
         }
         let mut signal = 0;
         loop {
-            if turn.yields_at_write
-                || turn.has_filled_pipe
-                || turn.chances.any_remain()
-                || self.poller.as_ref().is_some_and(Poller::needs_every_call)
+            if time_slice.yields_at_write
+                || time_slice.has_filled_pipe
+                || time_slice.opportunities.any_remain()
+                || self.poller.as_ref().is_some_and(Poller::must_trace_all_calls)
             {
                 tracee.resume_to_call(signal)?;
             } else {
@@ -257,10 +257,10 @@ impl Guest {
             signal = 0;
             match self.next_stop(tracee)? {
                 Stop::Seccomp => {
-                    turn.pending_write = None;
+                    time_slice.pending_write = None;
                     self.apply_recorded_wakes(process);
                     let registers = tracee.registers()?;
-                    if self.guard_stdin(id, registers)? {
+                    if self.restore_blocking_stdin_if_needed(id, registers)? {
                         return Ok(Outcome::Continue(Resume::Restart));
                     }
                     self.thread(id).registers = registers;
@@ -268,32 +268,32 @@ impl Guest {
                 }
                 Stop::Call if tracee.is_entering_call()? => {
                     let registers = tracee.registers()?;
-                    if self.guard_stdin(id, registers)? {
+                    if self.restore_blocking_stdin_if_needed(id, registers)? {
                         return Ok(Outcome::Continue(Resume::Restart));
                     }
                     if registers.call() == Some(Sysno::write)
                         && let stream @ (1 | 2) = registers.arguments()[0]
-                        && let Some(outcome) = self.before_write(id, stream, turn)
+                        && let Some(outcome) = self.check_yield_before_write(id, stream, time_slice)
                     {
                         return Ok(outcome);
                     }
                 }
                 Stop::Call => {
                     // The bitwise complement distinguishes this location from the one before the write.
-                    if let Some(stream) = turn.pending_write.take()
+                    if let Some(stream) = time_slice.pending_write.take()
                         && let Some(pause) =
-                            self.pause_at(id, !stream, &mut turn.chances, Resume::Proceed)
+                            self.maybe_pause(id, !stream, &mut time_slice.opportunities, Resume::Proceed)
                     {
                         return Ok(pause);
                     }
                 }
                 Stop::Signal(libc::SIGTRAP) => {
-                    match self.handle_breakpoint(id, &mut turn.chances)? {
+                    match self.handle_breakpoint(id, &mut time_slice.opportunities)? {
                         Some(outcome) => return Ok(outcome),
                         None => signal = self.signal_to_deliver(id, libc::SIGTRAP)?,
                     }
                 }
-                Stop::Signal(libc::SIGSTOP) => return self.handle_alarm(id, turn),
+                Stop::Signal(libc::SIGSTOP) => return self.handle_watchdog_alarm(id, time_slice),
                 Stop::Signal(number) => signal = self.signal_to_deliver(id, number)?,
                 _ => {}
             }
@@ -301,18 +301,19 @@ impl Guest {
     }
 
     /// Decides whether the time slice ends before a write to a standard stream, and returns the outcome if so. The
-    /// decision does not depend on the pipe capacity, because the pipes fill up long before [`MAX_OUTPUT`] is reached.
-    fn before_write(&mut self, id: Id, stream: u64, turn: &mut Turn) -> Option<Outcome> {
+    /// decision does not depend on the pipe capacity, because the pipes fill up long before [`MAX_OUTPUT_BYTES`] is
+    /// reached.
+    fn check_yield_before_write(&mut self, id: Id, stream: u64, time_slice: &mut TimeSlice) -> Option<Outcome> {
         // Drain the pipes first. A write to a full pipe is restarted, so the thread could be paused twice at the same
         // write.
-        if turn.has_filled_pipe || turn.chances.any_remain() {
+        if time_slice.has_filled_pipe || time_slice.opportunities.any_remain() {
             self.streams.drain();
         }
-        if turn.yields_at_write || self.streams.buffered() - turn.buffered > MAX_OUTPUT {
+        if time_slice.yields_at_write || self.streams.buffered_output_len() - time_slice.initial_output_len > MAX_OUTPUT_BYTES {
             return Some(Outcome::Yield(Resume::Proceed));
         }
-        turn.pending_write = turn.chances.any_remain().then_some(stream);
-        self.pause_at(id, stream, &mut turn.chances, Resume::Proceed)
+        time_slice.pending_write = time_slice.opportunities.any_remain().then_some(stream);
+        self.maybe_pause(id, stream, &mut time_slice.opportunities, Resume::Proceed)
     }
 
     /// Waits for a resumed thread to stop.
@@ -321,7 +322,7 @@ impl Guest {
         match self.shared.watchdog.wait(tracee)? {
             Stop::Exiting => Err(Abort::Exiting),
             Stop::Ended(status) => {
-                self.forget_reaped(tracee, status);
+                self.remove_reaped_thread(tracee, status);
                 Err(Abort::Exiting)
             }
             stop => Ok(stop),
@@ -329,12 +330,12 @@ impl Guest {
     }
 
     /// Handles a `SIGSTOP` from the watchdog.
-    fn handle_alarm(&mut self, id: Id, turn: &mut Turn) -> Handled {
+    fn handle_watchdog_alarm(&mut self, id: Id, time_slice: &mut TimeSlice) -> HandlerResult {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
             Some(Alarm::Spin(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
-            Some(Alarm::Computing) if turn.samples.add_and_detect_spin(registers) => {
-                Ok(self.wait_out_pauses())
+            Some(Alarm::Computing) if time_slice.samples.add_and_detect_spin(registers) => {
+                Ok(self.wait_for_paused_threads())
             }
             Some(Alarm::Blocked) => {
                 let call = registers.call().map_or("unknown", |call| call.name());
@@ -347,7 +348,7 @@ impl Guest {
                 let pipe = self.descriptor(id, registers.arguments()[0])?;
                 if let Some(output) = self.streams.output_of(&pipe) {
                     output.drain();
-                    turn.has_filled_pipe = true;
+                    time_slice.has_filled_pipe = true;
                     return Ok(Outcome::PROCEED);
                 }
                 let event = Event::Files(vec![(pipe, PollFlags::OUT)]);
@@ -359,16 +360,16 @@ impl Guest {
 
     /// Executes `call` in place of the thread's current system call, and returns the result. `call` must not block.
     /// Afterward, the thread must be resumed with `Resume::Return` or `Resume::Restart`.
-    pub(super) fn perform(&mut self, id: Id, call: Sysno, arguments: &[u64]) -> Result<i64, Abort> {
+    pub(super) fn execute_call(&mut self, id: Id, call: Sysno, arguments: &[u64]) -> Result<i64, Abort> {
         let thread = self.thread(id);
         let tracee = thread.tracee;
-        tracee.set_registers(thread.registers.calling(call, arguments))?;
+        tracee.set_registers(thread.registers.with_call(call, arguments))?;
         self.finish_call(tracee)?;
         Ok(tracee.registers()?.result())
     }
 
-    /// Executes another system call in the same thread after [`perform`](Guest::perform).
-    pub(super) fn perform_another(
+    /// Executes another system call in the same thread after [`execute_call`](Guest::execute_call).
+    pub(super) fn execute_extra_call(
         &mut self,
         id: Id,
         call: Sysno,
@@ -376,10 +377,10 @@ impl Guest {
     ) -> Result<i64, Abort> {
         let thread = self.thread(id);
         let tracee = thread.tracee;
-        tracee.set_registers(thread.registers.restarting())?;
+        tracee.set_registers(thread.registers.with_restart())?;
         // The next stop is at the entry of the thread's own call.
         self.finish_call(tracee)?;
-        self.perform(id, call, arguments)
+        self.execute_call(id, call, arguments)
     }
 
     /// Resumes a thread that is inside a system call, and stops it again when the call returns.
@@ -393,32 +394,32 @@ impl Guest {
     }
 
     /// Blocks a thread that has made a blocking call. Such a thread is not in a busy loop, so its poll count is reset.
-    pub(super) fn block(&mut self, id: Id, wait: Wait) -> Handled {
+    pub(super) fn block_thread(&mut self, id: Id, wait: Wait) -> HandlerResult {
         self.thread(id).idle_polls = 0;
         Ok(Outcome::Wait(wait))
     }
 
     /// Records a poll or yield. If the thread is in a busy loop, returns how long to delay it.
-    pub(super) fn busy_wait(&mut self, id: Id) -> Option<Duration> {
+    pub(super) fn record_idle_poll(&mut self, id: Id) -> Option<Duration> {
         let thread = self.thread(id);
         thread.idle_polls = thread.idle_polls.saturating_add(1);
-        let excess = thread.idle_polls.checked_sub(FREE_POLLS)?;
+        let excess = thread.idle_polls.checked_sub(BUSY_LOOP_THRESHOLD)?;
         Some((RESOLUTION / 8 * excess).min(MAX_BUSY_WAIT))
     }
 
     /// Lets other threads run. If the thread is yielding in a busy loop, it is also delayed so that virtual time
     /// advances.
-    pub(super) fn yield_now(&mut self, id: Id, resume: Resume) -> Handled {
-        Ok(match self.busy_wait(id) {
-            Some(length) => self.delay(length, resume),
+    pub(super) fn yield_now(&mut self, id: Id, resume: Resume) -> HandlerResult {
+        Ok(match self.record_idle_poll(id) {
+            Some(duration) => self.delay_thread(duration, resume),
             None => Outcome::Yield(resume),
         })
     }
 
     /// Delays a thread in a call that does not normally block. Signals do not interrupt the delay.
-    pub(super) fn delay(&self, length: Duration, resume: Resume) -> Outcome {
+    pub(super) fn delay_thread(&self, duration: Duration, resume: Resume) -> Outcome {
         let wait = Wait::new(Event::Never, resume)
-            .until(Some(self.clock.after(length)), resume)
+            .until(Some(self.clock.after(duration)), resume)
             .on_signal(None);
         Outcome::Wait(wait)
     }

@@ -54,7 +54,7 @@ impl Streams {
     }
 
     /// Moves as much input into the pipe as fits.
-    pub fn feed(&mut self) {
+    pub fn feed_stdin(&mut self) {
         if self.input.is_empty() {
             return;
         }
@@ -89,7 +89,7 @@ impl Streams {
     }
 
     /// Returns the number of output bytes that the caller has not taken.
-    pub fn buffered(&self) -> usize {
+    pub fn buffered_output_len(&self) -> usize {
         self.outputs.iter().map(|output| output.bytes.len()).sum()
     }
 }

@@ -29,7 +29,7 @@ pub struct Process {
     /// The exit status, if the process has exited but its parent has not waited for it yet.
     pub status: Option<ExitStatus>,
     /// The addresses of the system call instructions that have already been considered for a fast path.
-    pub examined_calls: BTreeSet<u64>,
+    pub inspected_call_sites: BTreeSet<u64>,
     pub breakpoints: Breakpoints,
     /// Whether a signal was sent to the process since the scheduler last chose a thread.
     pub has_new_signal: bool,
@@ -41,13 +41,13 @@ pub struct Thread {
     /// The registers on entry to the thread's current system call.
     pub registers: Registers,
     pub state: State,
-    pub signals: Pending,
+    pub pending_signals: PendingSignals,
     /// The address of the futex that the kernel clears when the thread exits.
     pub exit_futex: u64,
     /// The number of times that the thread has polled or yielded since it last blocked.
     pub idle_polls: u32,
     /// The number of bytes that the thread's current `write` has already transferred.
-    pub written: usize,
+    pub bytes_written: usize,
     /// A read-write descriptor for the named pipe that the thread is opening. It is set once another thread opens the
     /// opposite end.
     pub fifo: Option<Descriptor>,
@@ -61,10 +61,10 @@ impl Thread {
             process,
             registers: Registers::default(),
             state: State::Ready(Resume::Proceed),
-            signals: Pending::None,
+            pending_signals: PendingSignals::None,
             exit_futex: 0,
             idle_polls: 0,
-            written: 0,
+            bytes_written: 0,
             fifo: None,
             pause: None,
         }
@@ -93,7 +93,7 @@ impl Thread {
 
 /// The cached state of a thread's pending signals. Querying the kernel is slow.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Pending {
+pub enum PendingSignals {
     None,
     Possible,
     /// All pending signals are blocked, which cannot change until the thread runs.
@@ -122,7 +122,7 @@ pub enum Resume {
     /// signal handler.
     Interrupt,
     /// Like `Interrupt`, but for a call that the kernel has already attempted without success.
-    InterruptPerformed,
+    InterruptAfterAttempt,
     /// The thread's `select` returns the descriptors that are ready now, and the time remaining until `end`.
     FinishSelect { end: Option<Duration> },
     /// The kernel interrupts the thread's `select`, which reports the time remaining until `end`.
@@ -250,7 +250,7 @@ pub enum Abort {
     Fatal(Error),
 }
 
-pub type Handled = Result<Outcome, Abort>;
+pub type HandlerResult = Result<Outcome, Abort>;
 
 impl From<Error> for Abort {
     fn from(error: Error) -> Abort {

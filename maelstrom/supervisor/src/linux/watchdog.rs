@@ -23,10 +23,10 @@ const INSTANT_LIMIT_FACTOR: u32 = 2;
 
 /// The CPU time in one step after which [`Alarm::Computing`] is raised, if that alarm is enabled. The kernel counts CPU
 /// time in units of 10 ms, and a message handler takes far less.
-const SAMPLED_COMPUTATION: Duration = Duration::from_millis(20);
+const COMPUTING_ALARM_THRESHOLD: Duration = Duration::from_millis(20);
 
 /// The real time for which a thread may sleep in one system call.
-const MAX_BLOCKED: Duration = Duration::from_secs(5);
+const MAX_BLOCKED_TIME: Duration = Duration::from_secs(5);
 
 /// The longest and shortest time between samples. The interval shrinks while a guest keeps filling
 /// its output pipe, because the guest is blocked until the next sample.
@@ -49,11 +49,11 @@ pub enum Alarm {
 #[derive(Default)]
 struct WatchState {
     /// The guest thread that is currently running.
-    running: Option<Tracee>,
+    running_tracee: Option<Tracee>,
     /// The sequence numbers of the current step and the current instant.
     step: u64,
     instant: u64,
-    samples_computation: bool,
+    computing_alarm_enabled: bool,
     alarm: Option<Alarm>,
     is_finished: bool,
 }
@@ -64,14 +64,14 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// Starts a watchdog that allows a thread `max_computation` of CPU time per step.
-    pub fn start(max_computation: Duration) -> io::Result<Watchdog> {
+    /// Starts a watchdog that allows a thread `max_cpu_time` of CPU time per step.
+    pub fn start(max_cpu_time: Duration) -> io::Result<Watchdog> {
         let state = Arc::default();
         let shared = Arc::clone(&state);
-        let supervisor = Path::new("/proc").join(fs::read_link("/proc/thread-self")?);
+        let supervisor_proc_dir = Path::new("/proc").join(fs::read_link("/proc/thread-self")?);
         let thread = std::thread::Builder::new()
             .name("watchdog".to_owned())
-            .spawn(move || watch(&shared, &supervisor, max_computation))?;
+            .spawn(move || watch(&shared, &supervisor_proc_dir, max_cpu_time))?;
         Ok(Watchdog { state, thread })
     }
 
@@ -79,23 +79,23 @@ impl Watchdog {
         let mut state = lock(&self.state);
         state.instant += 1;
         state.alarm = None;
-        state.samples_computation = false;
+        state.computing_alarm_enabled = false;
     }
 
     /// Sets whether [`Alarm::Computing`] is raised during the rest of this instant.
-    pub fn sample_computation(&self, is_sampled: bool) {
-        lock(&self.state).samples_computation = is_sampled;
+    pub fn set_computing_alarm_enabled(&self, enabled: bool) {
+        lock(&self.state).computing_alarm_enabled = enabled;
     }
 
     /// Waits for a resumed thread to stop.
     pub fn wait(&self, tracee: Tracee) -> io::Result<Stop> {
         {
             let mut state = lock(&self.state);
-            state.running = Some(tracee);
+            state.running_tracee = Some(tracee);
             state.step += 1;
         }
         let stop = tracee.wait();
-        lock(&self.state).running = None;
+        lock(&self.state).running_tracee = None;
         stop
     }
 
@@ -116,8 +116,9 @@ fn lock(state: &Mutex<WatchState>) -> MutexGuard<'_, WatchState> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Takes samples until the watchdog is dropped. `supervisor` is the `/proc` directory of the supervisor's thread.
-fn watch(state: &Mutex<WatchState>, supervisor: &Path, max_computation: Duration) {
+/// Takes samples until the watchdog is dropped. `supervisor_proc_dir` is the `/proc` directory of the supervisor's
+/// thread.
+fn watch(state: &Mutex<WatchState>, supervisor_proc_dir: &Path, max_cpu_time: Duration) {
     let mut sampler = Sampler::default();
     let mut interval = MAX_INTERVAL;
     loop {
@@ -127,9 +128,9 @@ fn watch(state: &Mutex<WatchState>, supervisor: &Path, max_computation: Duration
         if state.is_finished {
             return;
         }
-        let alarm = sampler.sample(&state, supervisor, interval, max_computation);
+        let alarm = sampler.sample(&state, supervisor_proc_dir, interval, max_cpu_time);
         interval = (interval * 2).min(MAX_INTERVAL);
-        if let (Some(alarm), Some(tracee)) = (alarm, state.running) {
+        if let (Some(alarm), Some(tracee)) = (alarm, state.running_tracee) {
             state.alarm = Some(alarm);
             let _ = tracee.signal(libc::SIGSTOP);
             interval = MIN_INTERVAL;
@@ -143,21 +144,21 @@ struct Sampler {
     step: u64,
     instant: u64,
     /// The last sampled thread, and its CPU time at that sample.
-    last: Option<(Tracee, Duration)>,
+    last_sample: Option<(Tracee, Duration)>,
     /// The supervisor's CPU time when the instant was first sampled.
-    supervisor_start: Option<Duration>,
+    supervisor_cpu_baseline: Option<Duration>,
     step_cpu: Duration,
     instant_cpu: Duration,
-    blocked: Duration,
+    blocked_time: Duration,
 }
 
 impl Sampler {
     fn sample(
         &mut self,
         state: &WatchState,
-        supervisor: &Path,
+        supervisor_proc_dir: &Path,
         interval: Duration,
-        max_computation: Duration,
+        max_cpu_time: Duration,
     ) -> Option<Alarm> {
         let (step, instant) = (state.step, state.instant);
         if instant != self.instant {
@@ -168,58 +169,58 @@ impl Sampler {
             };
             return None;
         }
-        let tracee = state.running?;
-        let usage = Usage::of(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
-        let supervisor_now = Usage::of(supervisor)?.cpu_time;
-        let supervisor_cpu = supervisor_now - *self.supervisor_start.get_or_insert(supervisor_now);
-        let cpu_delta = match self.last.replace((tracee, usage.cpu_time)) {
-            Some((last, before)) if last == tracee => usage.cpu_time.saturating_sub(before),
+        let tracee = state.running_tracee?;
+        let usage = ProcStat::read(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
+        let supervisor_cpu_total = ProcStat::read(supervisor_proc_dir)?.cpu_time;
+        let supervisor_cpu = supervisor_cpu_total - *self.supervisor_cpu_baseline.get_or_insert(supervisor_cpu_total);
+        let cpu_delta = match self.last_sample.replace((tracee, usage.cpu_time)) {
+            Some((last_tracee, previous_cpu_time)) if last_tracee == tracee => usage.cpu_time.saturating_sub(previous_cpu_time),
             _ => Duration::ZERO,
         };
         self.instant_cpu += cpu_delta;
         if step == std::mem::replace(&mut self.step, step) {
             self.step_cpu += cpu_delta;
         } else {
-            (self.step_cpu, self.blocked) = (Duration::ZERO, Duration::ZERO);
+            (self.step_cpu, self.blocked_time) = (Duration::ZERO, Duration::ZERO);
         }
 
-        if self.step_cpu >= max_computation {
+        if self.step_cpu >= max_cpu_time {
             Some(Alarm::Spin(self.step_cpu))
-        } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * max_computation {
+        } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * max_cpu_time {
             Some(Alarm::Spin(self.instant_cpu + supervisor_cpu))
         } else if !usage.is_sleeping {
-            self.blocked = Duration::ZERO;
-            (state.samples_computation && self.step_cpu >= SAMPLED_COMPUTATION)
+            self.blocked_time = Duration::ZERO;
+            (state.computing_alarm_enabled && self.step_cpu >= COMPUTING_ALARM_THRESHOLD)
                 .then_some(Alarm::Computing)
         } else if is_in_write(tracee) {
             Some(Alarm::FullPipe)
         } else {
-            self.blocked += interval;
-            (self.blocked >= MAX_BLOCKED).then_some(Alarm::Blocked)
+            self.blocked_time += interval;
+            (self.blocked_time >= MAX_BLOCKED_TIME).then_some(Alarm::Blocked)
         }
     }
 }
 
 /// Returns the CPU time of a process, given its directory in `/proc`.
 pub fn cpu_time(process: &Path) -> Option<Duration> {
-    Usage::of(process).map(|usage| usage.cpu_time)
+    ProcStat::read(process).map(|usage| usage.cpu_time)
 }
 
-struct Usage {
+struct ProcStat {
     cpu_time: Duration,
     /// Whether the thread is in an interruptible sleep. Waiting for disk I/O or for a CPU does not count.
     is_sleeping: bool,
 }
 
-impl Usage {
-    fn of(thread: &Path) -> Option<Usage> {
+impl ProcStat {
+    fn read(thread: &Path) -> Option<ProcStat> {
         let stat = fs::read(thread.join("stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
         // The fields follow the thread's name, which may contain spaces and parentheses.
         let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
         let ticks = |index: usize| fields.get(index)?.parse::<u64>().ok();
         let milliseconds = (ticks(11)? + ticks(12)?) * 1000;
-        Some(Usage {
+        Some(ProcStat {
             cpu_time: Duration::from_millis(milliseconds / rustix::param::clock_ticks_per_second()),
             is_sleeping: fields[0] == "S",
         })

@@ -2,37 +2,37 @@
 
 use std::collections::BTreeSet;
 
-use crate::{can_trace, case, output, shell};
+use crate::{can_trace, case_command, guest_output, shell};
 
-fn assert_lines(name: &str, expected: &[&str]) {
+fn assert_case_prints(name: &str, expected: &[&str]) {
     for seed in 0..3 {
-        assert_eq!(Vec::from_iter(output(case(name), seed).lines()), expected);
+        assert_eq!(Vec::from_iter(guest_output(case_command(name), seed).lines()), expected);
     }
 }
 
 #[test]
-fn seed_decides_random_bytes_and_ids() {
+fn seed_determines_random_bytes_and_ids() {
     if !can_trace() {
         return;
     }
-    let [first, replay, other] = [1, 1, 2].map(|seed| output(case("entropy"), seed));
+    let [first, replay, other] = [1, 1, 2].map(|seed| guest_output(case_command("entropy"), seed));
     assert_eq!(first, replay);
-    for (one, another) in first.split_whitespace().zip(other.split(' ')).take(4) {
-        assert_ne!(one, another);
+    for (first_value, other_value) in first.split_whitespace().zip(other.split(' ')).take(4) {
+        assert_ne!(first_value, other_value);
     }
 }
 
 #[test]
-fn seed_decides_the_order_of_threads() {
+fn seed_determines_thread_order() {
     if !can_trace() {
         return;
     }
-    let orders = || Vec::from_iter((0..60).map(|seed| output(case("race"), seed)));
+    let orders = || Vec::from_iter((0..60).map(|seed| guest_output(case_command("race"), seed)));
     let first = orders();
     assert_eq!(first, orders());
-    let distinct = BTreeSet::from_iter(first.iter().map(String::as_str));
-    assert!(distinct.contains("aabb") && distinct.contains("bbaa"));
-    assert!(distinct.len() > 2, "no thread was preempted at a write");
+    let distinct_orders = BTreeSet::from_iter(first.iter().map(String::as_str));
+    assert!(distinct_orders.contains("aabb") && distinct_orders.contains("bbaa"));
+    assert!(distinct_orders.len() > 2, "no thread was preempted at a write");
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn timeouts_expire_in_virtual_time() {
         "timerfd 2 at 5500",
         "timerfd 1 at 6000",
     ];
-    assert_lines("timeouts", &expected);
+    assert_case_prints("timeouts", &expected);
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn signals_interrupt_waits() {
         "read -1 at 3000",
         "sigwait 1 at 4000",
     ];
-    assert_lines("signals", &expected);
+    assert_case_prints("signals", &expected);
 }
 
 #[test]
@@ -69,23 +69,23 @@ fn children_are_awaited_by_virtual_id() {
     if !can_trace() {
         return;
     }
-    assert_lines("children", &["waitpid 7 at 2000", "waitid 15 at 2000"]);
+    assert_case_prints("children", &["waitpid 7 at 2000", "waitid 15 at 2000"]);
 }
 
 #[test]
-fn write_larger_than_a_pipe_or_socket_completes() {
+fn large_pipe_and_socket_writes_complete() {
     if !can_trace() {
         return;
     }
-    assert_lines("transfers", &["received 1048576 at 0"; 2]);
+    assert_case_prints("transfers", &["received 1048576 at 0"; 2]);
 }
 
 #[test]
-fn busy_loops_let_time_pass() {
+fn busy_loops_advance_virtual_time() {
     if !can_trace() {
         return;
     }
-    assert_lines("busy", &["clock 0 at 100", "poll 0 at 200"]);
+    assert_case_prints("busy", &["clock 0 at 100", "poll 0 at 200"]);
 }
 
 #[test]
@@ -93,19 +93,19 @@ fn priority_inheritance_lock_is_handed_over() {
     if !can_trace() {
         return;
     }
-    assert_lines("inheritance", &["locked 0 at 1000"]);
+    assert_case_prints("inheritance", &["locked 0 at 1000"]);
 }
 
 #[test]
-fn thread_executes_a_program_after_the_main_thread_ended() {
+fn exec_works_after_main_thread_exits() {
     if !can_trace() {
         return;
     }
-    assert_lines("exec", &["executed"]);
+    assert_case_prints("exec", &["executed"]);
 }
 
 #[test]
-fn named_pipe_is_opened_from_either_end_first() {
+fn fifo_ends_can_be_opened_in_either_order() {
     if !can_trace() {
         return;
     }
@@ -114,14 +114,14 @@ fn named_pipe_is_opened_from_either_end_first() {
         cat unopened & cat a & sleep 1; echo reader first > a
         echo writer first > b & sleep 1; cat b
         rm -r "$PWD""#;
-    assert_eq!(output(shell(script), 1), "reader first\nwriter first\n");
+    assert_eq!(guest_output(shell(script), 1), "reader first\nwriter first\n");
 }
 
 #[test]
-fn pipeline_with_a_slow_reader_loses_nothing() {
+fn slow_pipe_reader_receives_all_data() {
     if !can_trace() {
         return;
     }
     let script = "seq 100000 | (sleep 60; wc -l); yes | head -n 1; date +%s";
-    assert_eq!(output(shell(script), 1), "100000\ny\n1780000060\n");
+    assert_eq!(guest_output(shell(script), 1), "100000\ny\n1780000060\n");
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::{Directory, calls_program, can_trace, compile, mounted_output};
+use crate::{TempDir, calls_program, can_trace, compile, guest_output_with_mount};
 
 /// A user ID that is unlikely to be in use.
 const OTHER_USER: u32 = 54_321;
@@ -16,7 +16,7 @@ static PROGRAMS: LazyLock<[PathBuf; 3]> = LazyLock::new(|| {
     ["files.c", "processes.c", "waiting.c"].map(|name| compile(&["cc", "-pthread"], name))
 });
 
-fn real_output(command: &mut Command) -> String {
+fn native_output(command: &mut Command) -> String {
     let output = command.output().unwrap();
     let stdout = String::from_utf8(output.stdout).unwrap();
     let stderr = String::from_utf8_lossy(&output.stderr);
@@ -25,15 +25,15 @@ fn real_output(command: &mut Command) -> String {
 }
 
 fn assert_conforms(program: &Path) {
-    let cases = real_output(&mut Command::new(program));
+    let cases = native_output(&mut Command::new(program));
     assert_ne!(cases, "");
     for case in cases.lines() {
-        let expected = real_output(Command::new(program).arg(case).arg(&Directory::new().0));
+        let expected = native_output(Command::new(program).arg(case).arg(&TempDir::new().0));
         assert_ne!(expected, "", "{case}");
         for seed in 0..3 {
             let mut command = Command::new(program);
             command.args([case, "/mounted"]);
-            let actual = mounted_output(command, &Directory::new(), seed);
+            let actual = guest_output_with_mount(command, &TempDir::new(), seed);
             assert!(
                 actual == expected,
                 "{case}, seed {seed}\non Linux:\n{expected}\nsimulated:\n{actual}"
@@ -78,17 +78,17 @@ fn tests_pass_without_privileges() {
     }
     // Copy the programs to a world-readable directory, because the other user may have no access to the
     // build directory.
-    let directory = Directory::new();
+    let directory = TempDir::new();
     fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o755)).unwrap();
     let tests = directory.0.join("tests");
     // Use `cp`, not `fs::copy`: a child forked by another test could inherit the open file, and exec
     // would fail with ETXTBSY.
     let mut copy = Command::new("cp");
-    real_output(copy.arg(std::env::current_exe().unwrap()).arg(&tests));
+    native_output(copy.arg(std::env::current_exe().unwrap()).arg(&tests));
     let mut copy = Command::new("cp");
-    real_output(copy.args(&*PROGRAMS).arg(calls_program()).arg(&directory.0));
+    native_output(copy.args(&*PROGRAMS).arg(calls_program()).arg(&directory.0));
 
-    let report = real_output(
+    let report = native_output(
         Command::new(tests)
             .args(["--include-ignored", "_conform", "isolation::pipes"])
             .env("EDDY_GUESTS", &directory.0)

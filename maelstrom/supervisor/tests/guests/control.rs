@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Supervisor};
 
-use crate::{can_trace, case, finish, output, shell, start};
+use crate::{can_trace, case_command, run_to_completion, guest_output, shell, start_guest};
 
 #[test]
 fn probe_succeeds() {
@@ -29,16 +29,16 @@ fn missing_program_is_a_spawn_error() {
 }
 
 #[test]
-fn input_larger_than_the_pipe_arrives() {
+fn input_larger_than_pipe_capacity_is_delivered() {
     if !can_trace() {
         return;
     }
     let input = "a line of input\n".repeat(50_000);
-    let mut guest = start(Command::new("cat"), 0);
+    let mut guest = start_guest(Command::new("cat"), 0);
     guest.write_stdin(input.as_bytes());
     assert_eq!(guest.unread_stdin(), input.len());
     assert!(!guest.has_read_stdin());
-    assert!(finish(&mut guest).unwrap() == input);
+    assert!(run_to_completion(&mut guest).unwrap() == input);
     assert_eq!(guest.unread_stdin(), 0);
     assert!(guest.has_read_stdin());
     assert_eq!(guest.exit_status(), None);
@@ -49,38 +49,38 @@ fn clock_offset_moves_the_wall_clock_back() {
     if !can_trace() {
         return;
     }
-    let mut guest = start(shell("date +%s; read line; date +%s"), 0);
-    assert_eq!(finish(&mut guest).unwrap(), "1780000000\n");
+    let mut guest = start_guest(shell("date +%s; read line; date +%s"), 0);
+    assert_eq!(run_to_completion(&mut guest).unwrap(), "1780000000\n");
     guest.set_clock_offset(-5000);
     guest.write_stdin(b"\n");
-    assert_eq!(finish(&mut guest).unwrap(), "1779999995\n");
+    assert_eq!(run_to_completion(&mut guest).unwrap(), "1779999995\n");
 }
 
 #[test]
-fn crash_of_a_threaded_process_is_reported() {
+fn multithreaded_crash_is_reported() {
     if !can_trace() {
         return;
     }
-    let mut guest = start(case("crash"), 0);
-    finish(&mut guest).unwrap();
+    let mut guest = start_guest(case_command("crash"), 0);
+    run_to_completion(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().signal(), Some(6));
 }
 
 #[test]
-fn endless_output_lets_time_pass() {
+fn endless_output_does_not_stall_virtual_time() {
     if !can_trace() {
         return;
     }
-    let mut guest = start(case("flood"), 0);
+    let mut guest = start_guest(case_command("flood"), 0);
     guest.run(Duration::ZERO).unwrap();
     assert!(guest.take_stdout().len() > 1 << 20);
     assert!(guest.next_wake().unwrap() > Duration::ZERO);
 }
 
 /// Runs a test case in `calls.c` with one sixteenth of the default CPU time limits.
-fn finish_with_low_limits(name: &str) -> Result<String, Error> {
+fn run_with_low_cpu_limits(name: &str) -> Result<String, Error> {
     let supervisor = Supervisor::with_max_computation(Duration::from_millis(250))?;
-    finish(&mut supervisor.start(case(name), 0, Duration::ZERO)?)
+    run_to_completion(&mut supervisor.start(case_command(name), 0, Duration::ZERO)?)
 }
 
 #[test]
@@ -88,25 +88,25 @@ fn spinning_thread_is_an_error() {
     if !can_trace() {
         return;
     }
-    let result = finish_with_low_limits("spin");
+    let result = run_with_low_cpu_limits("spin");
     assert!(matches!(result, Err(Error::Spin { .. })), "{result:?}");
 }
 
 #[test]
-fn loop_that_barely_advances_time_is_an_error() {
+fn exceeding_cpu_budget_is_an_error() {
     if !can_trace() {
         return;
     }
-    let result = finish_with_low_limits("crawl");
+    let result = run_with_low_cpu_limits("crawl");
     assert!(matches!(result, Err(Error::Busy { .. })), "{result:?}");
 }
 
 #[test]
-fn unsupported_call_is_named() {
+fn error_message_includes_unsupported_syscall_name() {
     if !can_trace() {
         return;
     }
-    let error = finish(&mut start(case("unsupported"), 0)).unwrap_err();
+    let error = run_to_completion(&mut start_guest(case_command("unsupported"), 0)).unwrap_err();
     assert_eq!(
         error.to_string(),
         "it uses the system call msgget, which cannot be simulated"
@@ -118,14 +118,14 @@ fn refused_call_is_recorded() {
     if !can_trace() {
         return;
     }
-    let mut guest = start(case("refused"), 0);
-    finish(&mut guest).unwrap();
+    let mut guest = start_guest(case_command("refused"), 0);
+    run_to_completion(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().code(), Some(3));
     assert_eq!(guest.refused_calls(), ["io_uring_setup"]);
 }
 
 /// A script that starts a process in a new session. That process prints its real ID, and then waits for input.
-const DETACHED: &str = "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
+const DETACHED_PROCESS_SCRIPT: &str = "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
 
 fn is_running(id: &str) -> bool {
     let stat = std::fs::read_to_string(Path::new("/proc").join(id.trim()).join("stat"));
@@ -137,21 +137,21 @@ fn dropping_a_guest_kills_its_descendants() {
     if !can_trace() {
         return;
     }
-    let mut guest = start(shell(DETACHED), 0);
-    let id = finish(&mut guest).unwrap();
+    let mut guest = start_guest(shell(DETACHED_PROCESS_SCRIPT), 0);
+    let id = run_to_completion(&mut guest).unwrap();
     assert!(is_running(&id));
     drop(guest);
     assert!(!is_running(&id));
 }
 
 #[test]
-fn guest_dies_with_its_supervisor_even_without_a_drop() {
+fn leaked_guest_is_killed_when_supervisor_thread_exits() {
     if !can_trace() {
         return;
     }
     let supervise = || {
-        let mut guest = start(shell(DETACHED), 0);
-        let id = finish(&mut guest).unwrap();
+        let mut guest = start_guest(shell(DETACHED_PROCESS_SCRIPT), 0);
+        let id = run_to_completion(&mut guest).unwrap();
         assert!(is_running(&id));
         std::mem::forget(guest);
         id
@@ -165,12 +165,12 @@ fn guest_dies_with_its_supervisor_even_without_a_drop() {
 }
 
 #[test]
-fn supervisors_on_several_threads_agree() {
+fn concurrent_supervisors_produce_identical_output() {
     if !can_trace() {
         return;
     }
     let script = "for i in 1 2 3; do echo $$ $i | cat & done; wait; date +%N";
-    let replay = || Vec::from_iter((0..5).map(|seed| output(shell(script), seed)));
+    let replay = || Vec::from_iter((0..5).map(|seed| guest_output(shell(script), seed)));
     let expected = replay();
     std::thread::scope(|scope| {
         for _ in 0..4 {

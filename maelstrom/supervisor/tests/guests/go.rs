@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use eddy_supervisor::Guest;
 
-use crate::{can_trace, compile, is_installed, shell, start};
+use crate::{can_trace, compile, is_installed, shell, start_guest};
 
-const STEP: Duration = Duration::from_millis(250);
+const LINE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The time limit for echoing a line. It is far shorter than the extended sleep of the Go runtime's monitor thread.
 const REPLY_DEADLINE: Duration = Duration::from_millis(150);
@@ -19,7 +19,8 @@ fn program() -> Option<&'static Path> {
     is_installed("go").then(|| PROGRAM.as_path())
 }
 
-fn output_until(guest: &mut Guest, end: Duration) -> String {
+/// Runs a guest up to the virtual time `end`, and returns its standard output.
+fn run_until(guest: &mut Guest, end: Duration) -> String {
     while let Some(now) = guest.next_wake().filter(|now| *now <= end) {
         guest.run(now).unwrap();
     }
@@ -28,19 +29,19 @@ fn output_until(guest: &mut Guest, end: Duration) -> String {
 }
 
 /// Asserts that a command echoes its input line by line, and returns the number of ptrace stops per line.
-fn stops_per_line(command: Command) -> f64 {
+fn measure_stops_per_line(command: Command) -> f64 {
     const LINES: u32 = 40;
     let name = format!("{command:?}");
-    let mut guest = start(command, 1);
-    assert_eq!(output_until(&mut guest, REPLY_DEADLINE), "tick\n", "{name}");
+    let mut guest = start_guest(command, 1);
+    assert_eq!(run_until(&mut guest, REPLY_DEADLINE), "tick\n", "{name}");
     let stops_at_start = guest.stops();
     for number in 1..=LINES {
-        let (now, line) = (STEP * number, format!("line {number}\n"));
-        assert_eq!(output_until(&mut guest, now), "", "{name}");
+        let (now, line) = (LINE_INTERVAL * number, format!("line {number}\n"));
+        assert_eq!(run_until(&mut guest, now), "", "{name}");
         guest.write_stdin(line.as_bytes());
         guest.run(now).unwrap();
         assert_eq!(
-            output_until(&mut guest, now + REPLY_DEADLINE),
+            run_until(&mut guest, now + REPLY_DEADLINE),
             line,
             "{name}"
         );
@@ -48,27 +49,27 @@ fn stops_per_line(command: Command) -> f64 {
     (guest.stops() - stops_at_start) as f64 / f64::from(LINES)
 }
 
-fn case(program: &Path, name: &str) -> Command {
+fn case_command(program: &Path, name: &str) -> Command {
     let mut command = Command::new(program);
     command.arg(name);
     command
 }
 
 #[test]
-fn reading_os_stdin_takes_less_than_half_the_stops_of_a_blocking_read() {
+fn stdin_poller_halves_ptrace_stops() {
     if !can_trace() {
         return;
     }
     let Some(program) = program() else { return };
-    let polled = stops_per_line(case(program, "stdin"));
-    let wrapped = stops_per_line(shell(&format!("exec {program:?} stdin")));
+    let stops_with_poller = measure_stops_per_line(case_command(program, "stdin"));
+    let stops_with_wrapper = measure_stops_per_line(shell(&format!("exec {program:?} stdin")));
     // On aarch64, Go 1.19 does not find the vDSO, so each clock read causes a stop.
-    assert!(polled < 2.0 || cfg!(target_arch = "aarch64"), "{polled}");
-    assert!(wrapped > 2.0 * polled, "{wrapped}, {polled}");
+    assert!(stops_with_poller < 2.0 || cfg!(target_arch = "aarch64"), "{stops_with_poller}");
+    assert!(stops_with_wrapper > 2.0 * stops_with_poller, "{stops_with_wrapper}, {stops_with_poller}");
 }
 
 #[test]
-fn other_uses_of_standard_input_see_a_blocking_descriptor() {
+fn direct_stdin_access_sees_blocking_descriptor() {
     if !can_trace() {
         return;
     }
@@ -83,17 +84,17 @@ fn other_uses_of_standard_input_see_a_blocking_descriptor() {
         "child-while-reading",
         "exec",
     ] {
-        stops_per_line(case(program, name));
+        measure_stops_per_line(case_command(program, name));
     }
 }
 
 #[test]
-fn monitor_takes_over_from_a_blocked_thread_without_delay() {
+fn blocked_thread_does_not_delay_goroutines() {
     if !can_trace() {
         return;
     }
     let Some(program) = program() else { return };
-    stops_per_line(case(program, "blocked-thread"));
+    measure_stops_per_line(case_command(program, "blocked-thread"));
 }
 
 #[test]
@@ -102,13 +103,13 @@ fn busy_goroutine_does_not_delay_input() {
         return;
     }
     let Some(program) = program() else { return };
-    let mut guest = start(case(program, "busy"), 1);
+    let mut guest = start_guest(case_command(program, "busy"), 1);
     for number in 1..=10 {
         let now = Duration::from_millis(101) * number;
-        output_until(&mut guest, now);
+        run_until(&mut guest, now);
         guest.write_stdin(b"line\n");
         guest.run(now).unwrap();
-        let output = output_until(&mut guest, now + Duration::from_millis(3));
+        let output = run_until(&mut guest, now + Duration::from_millis(3));
         // The first line may be late, because the reader is still waiting in the poller when it arrives.
         assert!(number == 1 || output == "line\n", "{number}: {output:?}");
     }

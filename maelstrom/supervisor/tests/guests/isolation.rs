@@ -6,16 +6,16 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use eddy_supervisor::{Supervisor, WALL_CLOCK_ORIGIN};
 
-use crate::{Directory, can_trace, case, finish, mounted_output, output, shell, start};
+use crate::{TempDir, can_trace, case_command, run_to_completion, guest_output_with_mount, guest_output, shell, start_guest};
 
 #[test]
 fn new_file_does_not_look_old() {
     if !can_trace() {
         return;
     }
-    let directory = Directory::new();
+    let directory = TempDir::new();
     let script = format!("find {:?} -mmin +60; echo searched", directory.0);
-    assert_eq!(output(shell(&script), 0), "searched\n");
+    assert_eq!(guest_output(shell(&script), 0), "searched\n");
 }
 
 #[test]
@@ -23,9 +23,9 @@ fn real_file_does_not_get_the_virtual_date() {
     if !can_trace() {
         return;
     }
-    let directory = Directory::new();
+    let directory = TempDir::new();
     let file = directory.0.join("file");
-    output(shell(&format!("touch -d @$(date +%s) {file:?}")), 0);
+    guest_output(shell(&format!("touch -d @$(date +%s) {file:?}")), 0);
     let modified = fs::metadata(file).unwrap().modified().unwrap();
     assert!(modified > UNIX_EPOCH + WALL_CLOCK_ORIGIN + Duration::from_secs(86_400));
 }
@@ -40,31 +40,31 @@ fn mounted_files_have_virtual_times() {
     let expected = "old 1780000000 1780000000\nold/file 1780000060 1780000060\n\
                     new 1780000060 1780000060\n. 1780000060 1780000060\n";
     assert_eq!(
-        mounted_output(shell(script), &Directory::new(), 0),
+        guest_output_with_mount(shell(script), &TempDir::new(), 0),
         expected
     );
 }
 
 #[test]
-fn mounted_directory_has_one_name_and_one_order() {
+fn mounted_directory_has_fixed_path_and_listing_order() {
     if !can_trace() {
         return;
     }
     let script = "cd /mounted; touch a b c d e; pwd -P; realpath a; echo $(ls -U)";
     assert_eq!(
-        mounted_output(shell(script), &Directory::new(), 0),
+        guest_output_with_mount(shell(script), &TempDir::new(), 0),
         "/mounted\n/mounted/a\nc e b d a\n"
     );
 }
 
 #[test]
-fn temporary_names_in_tmp_replay_and_leave_nothing() {
+fn temp_files_are_deterministic_and_redirected() {
     if !can_trace() {
         return;
     }
     let script =
         "f=$(mktemp -p /tmp); d=$(mktemp -d -p /tmp); echo $f $d > $f; cp $f $d/copy; cat $d/copy";
-    let [first, replay] = [1, 1].map(|seed| mounted_output(shell(script), &Directory::new(), seed));
+    let [first, replay] = [1, 1].map(|seed| guest_output_with_mount(shell(script), &TempDir::new(), seed));
     assert_eq!(first, replay);
     let still_exists = first
         .split_whitespace()
@@ -73,32 +73,32 @@ fn temporary_names_in_tmp_replay_and_leave_nothing() {
 }
 
 #[test]
-fn only_a_new_file_outside_the_mounts_is_reported() {
+fn file_creation_is_reported_only_outside_mounts() {
     if !can_trace() {
         return;
     }
-    let (mounted, outside) = (Directory::new(), Directory::new());
+    let (mounted_dir, unmounted_dir) = (TempDir::new(), TempDir::new());
     let creates_real_files = |directory: &Path| {
         let supervisor = Supervisor::new().unwrap();
-        supervisor.mount(&mounted.0, Path::new("/mounted")).unwrap();
+        supervisor.mount(&mounted_dir.0, Path::new("/mounted")).unwrap();
         let command = shell(&format!("echo > {directory:?}/file"));
         let mut guest = supervisor.start(command, 0, Duration::ZERO).unwrap();
-        finish(&mut guest).unwrap();
+        run_to_completion(&mut guest).unwrap();
         guest.has_created_real_files()
     };
     assert!(!creates_real_files(Path::new("/mounted")));
-    assert!(creates_real_files(&outside.0));
-    assert!(!creates_real_files(&outside.0));
+    assert!(creates_real_files(&unmounted_dir.0));
+    assert!(!creates_real_files(&unmounted_dir.0));
 }
 
 #[test]
-fn guests_listen_on_the_same_port() {
+fn guests_can_listen_on_the_same_port() {
     if !can_trace() {
         return;
     }
-    let mut guests = [0, 1].map(|seed| start(case("listen"), seed));
+    let mut guests = [0, 1].map(|seed| start_guest(case_command("listen"), seed));
     for guest in &mut guests {
-        assert_eq!(finish(guest).unwrap(), "port 8080 at 0\n");
+        assert_eq!(run_to_completion(guest).unwrap(), "port 8080 at 0\n");
     }
 }
 
@@ -107,29 +107,29 @@ fn guest_sees_several_cores() {
     if !can_trace() {
         return;
     }
-    assert_eq!(output(case("cores"), 0), "affinity 4 at 0\nonline 4 at 0\n");
+    assert_eq!(guest_output(case_command("cores"), 0), "affinity 4 at 0\nonline 4 at 0\n");
 }
 
 #[test]
-fn pipes_have_one_size() {
+fn pipes_have_fixed_capacity() {
     if !can_trace() {
         return;
     }
     let size = 2 * rustix::param::page_size();
     let expected = format!("size {size} at 0\n").repeat(4);
-    assert_eq!(output(case("pipes"), 0), expected);
+    assert_eq!(guest_output(case_command("pipes"), 0), expected);
 }
 
 #[test]
 #[ignore = "it shrinks the user's pipes, so `tests_pass_without_privileges` runs it as another user"]
-fn pipes_of_the_user_do_not_change_a_run() {
+fn pipes_are_unaffected_by_exhausted_user_quota() {
     if !can_trace() {
         return;
     }
-    let runs = || ["pipes", "chatter"].map(|name| output(case(name), 1));
-    let baseline = runs();
+    let run_cases = || ["pipes", "chatter"].map(|name| guest_output(case_command(name), 1));
+    let baseline = run_cases();
     let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();
     let count = limit.trim().parse::<usize>().unwrap() / 16;
     let _pipes = Vec::from_iter((0..count).map(|_| std::io::pipe().unwrap().0));
-    assert!(runs() == baseline);
+    assert!(run_cases() == baseline);
 }

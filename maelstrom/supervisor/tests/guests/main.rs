@@ -56,7 +56,7 @@ fn is_installed(tool: &str) -> bool {
     is_installed
 }
 
-fn source(name: &str) -> PathBuf {
+fn source_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/guests/programs")
         .join(name)
@@ -72,33 +72,33 @@ fn compile(compiler: &[&str], name: &str) -> PathBuf {
     }
     // Another run of these tests may be executing the program, so it is replaced atomically.
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file_name);
-    let unfinished = program.with_extension(std::process::id().to_string());
+    let temporary_path = program.with_extension(std::process::id().to_string());
     let output = Command::new(compiler[0])
         .args(&compiler[1..])
         .arg("-o")
-        .args([&unfinished, &source(name)])
+        .args([&temporary_path, &source_path(name)])
         .output()
         .unwrap();
     assert!(output.status.success(), "{output:?}");
-    std::fs::rename(unfinished, &program).unwrap();
+    std::fs::rename(temporary_path, &program).unwrap();
     program
 }
 
 /// A temporary directory, which is removed on drop.
-struct Directory(PathBuf);
+struct TempDir(PathBuf);
 
-impl Directory {
-    fn new() -> Directory {
+impl TempDir {
+    fn new() -> TempDir {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
         // The path of a Unix socket has to be short, so this is not in the build directory.
         let path = PathBuf::from(format!("/tmp/guests-{}-{number}", std::process::id()));
         std::fs::create_dir(&path).unwrap();
-        Directory(path.canonicalize().unwrap())
+        TempDir(path.canonicalize().unwrap())
     }
 }
 
-impl Drop for Directory {
+impl Drop for TempDir {
     fn drop(&mut self) {
         std::fs::remove_dir_all(&self.0).unwrap();
     }
@@ -110,7 +110,7 @@ fn calls_program() -> &'static Path {
 }
 
 /// Returns the command that runs the named test case in `calls.c`.
-fn case(name: &str) -> Command {
+fn case_command(name: &str) -> Command {
     let mut command = Command::new(calls_program());
     command.arg(name);
     command
@@ -123,16 +123,16 @@ fn shell(script: &str) -> Command {
 }
 
 /// Returns a supervisor whose CPU time limits are high enough even for an emulated processor.
-fn supervisor() -> Supervisor {
+fn new_supervisor() -> Supervisor {
     Supervisor::with_max_computation(Duration::from_secs(60)).unwrap()
 }
 
-fn start(command: Command, seed: u64) -> Guest {
-    supervisor().start(command, seed, Duration::ZERO).unwrap()
+fn start_guest(command: Command, seed: u64) -> Guest {
+    new_supervisor().start(command, seed, Duration::ZERO).unwrap()
 }
 
 /// Runs a guest until it exits or waits only for input, and returns its standard output.
-fn finish(guest: &mut Guest) -> Result<String, Error> {
+fn run_to_completion(guest: &mut Guest) -> Result<String, Error> {
     while let Some(now) = guest.next_wake() {
         guest.run(now)?;
     }
@@ -140,22 +140,22 @@ fn finish(guest: &mut Guest) -> Result<String, Error> {
 }
 
 /// Runs a command under the supervisor, asserts that it succeeds, and returns its standard output.
-fn output(command: Command, seed: u64) -> String {
-    output_of(start(command, seed))
+fn guest_output(command: Command, seed: u64) -> String {
+    stdout_on_success(start_guest(command, seed))
 }
 
 /// Runs a command with `directory` mounted at `/mounted`, and returns its standard output.
-fn mounted_output(command: Command, directory: &Directory, seed: u64) -> String {
-    let supervisor = supervisor();
+fn guest_output_with_mount(command: Command, directory: &TempDir, seed: u64) -> String {
+    let supervisor = new_supervisor();
     supervisor
         .mount(&directory.0, Path::new("/mounted"))
         .unwrap();
     supervisor.divert_temporary_files(&directory.0);
-    output_of(supervisor.start(command, seed, Duration::ZERO).unwrap())
+    stdout_on_success(supervisor.start(command, seed, Duration::ZERO).unwrap())
 }
 
-fn output_of(mut guest: Guest) -> String {
-    let stdout = finish(&mut guest).unwrap();
+fn stdout_on_success(mut guest: Guest) -> String {
+    let stdout = run_to_completion(&mut guest).unwrap();
     let status = guest.exit_status();
     assert!(
         status.is_some_and(|status| status.success()),

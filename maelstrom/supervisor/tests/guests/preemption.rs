@@ -5,32 +5,32 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::{can_trace, compile, is_installed, supervisor};
+use crate::{can_trace, compile, is_installed, new_supervisor};
 
-const REQUESTS: u32 = 100;
+const REQUEST_COUNT: u32 = 100;
 
 /// The interval between requests. Without preemption, each request is answered long before the next one arrives.
-const GAP: Duration = Duration::from_millis(4);
+const REQUEST_INTERVAL: Duration = Duration::from_millis(4);
 
 /// The time limit for answering the last request.
 const REPLY_DEADLINE: Duration = Duration::from_millis(40);
 
 /// The maximum number of seeds to try. A race usually appears within a few seeds, which ends the search.
-const SEEDS: u64 = 100;
+const MAX_SEEDS: u64 = 100;
 
 /// The path of one of the `races` programs, and the name of a test case in that program.
 struct Case<'a>(&'a Path, &'a str);
 
 impl Case<'_> {
     /// Sends the requests, and returns the replies.
-    fn answers(&self, seed: u64, preempts: bool) -> String {
+    fn collect_replies(&self, seed: u64, preemption_enabled: bool) -> String {
         let mut command = Command::new(self.0);
         command.arg(self.1);
-        let supervisor = supervisor();
-        supervisor.set_preemption(preempts);
+        let supervisor = new_supervisor();
+        supervisor.set_preemption(preemption_enabled);
         let mut guest = supervisor.start(command, seed, Duration::ZERO).unwrap();
-        let arrivals = (0..REQUESTS).map(|number| REPLY_DEADLINE + GAP * number);
-        let end = REPLY_DEADLINE + GAP * REQUESTS + REPLY_DEADLINE;
+        let arrivals = (0..REQUEST_COUNT).map(|number| REPLY_DEADLINE + REQUEST_INTERVAL * number);
+        let end = REPLY_DEADLINE + REQUEST_INTERVAL * REQUEST_COUNT + REPLY_DEADLINE;
         for time in arrivals.chain([end]) {
             while let Some(now) = guest.next_wake().filter(|now| *now < time) {
                 guest.run(now).unwrap();
@@ -45,15 +45,15 @@ impl Case<'_> {
         output.strip_prefix("ready\n").unwrap().to_owned()
     }
 
-    fn assert_race_needs_preemption_and_replays(&self) {
-        let (seed, answers) = (1..=SEEDS)
-            .map(|seed| (seed, self.answers(seed, true)))
-            .find(|(_, answers)| !has_each_number_once(answers))
+    fn assert_preemption_exposes_reproducible_race(&self) {
+        let (seed, replies) = (1..=MAX_SEEDS)
+            .map(|seed| (seed, self.collect_replies(seed, true)))
+            .find(|(_, replies)| !has_each_number_once(replies))
             .unwrap_or_else(|| panic!("{}: no seed shows the race", self.1));
-        assert_eq!(answers.lines().count(), REQUESTS as usize, "{answers}");
-        assert_eq!(self.answers(seed, true), answers, "{}", self.1);
+        assert_eq!(replies.lines().count(), REQUEST_COUNT as usize, "{replies}");
+        assert_eq!(self.collect_replies(seed, true), replies, "{}", self.1);
         assert!(
-            has_each_number_once(&self.answers(seed, false)),
+            has_each_number_once(&self.collect_replies(seed, false)),
             "{}",
             self.1
         );
@@ -61,27 +61,27 @@ impl Case<'_> {
 
     /// Tries seeds until the replies show that handlers overlapped, and asserts that the replies are correct for each
     /// seed. Returns the last seed and its replies.
-    fn assert_correct_until(&self, shows_overlap: fn(&str) -> bool) -> (u64, String) {
-        (1..=SEEDS)
-            .map(|seed| (seed, self.answers(seed, true)))
-            .inspect(|(_, answers)| assert!(has_each_number_once(answers), "{}: {answers}", self.1))
-            .find(|(_, answers)| shows_overlap(answers))
+    fn assert_correct_with_overlap(&self, shows_overlap: fn(&str) -> bool) -> (u64, String) {
+        (1..=MAX_SEEDS)
+            .map(|seed| (seed, self.collect_replies(seed, true)))
+            .inspect(|(_, replies)| assert!(has_each_number_once(replies), "{}: {replies}", self.1))
+            .find(|(_, replies)| shows_overlap(replies))
             .unwrap_or_else(|| panic!("{}: handlers overlap in no seed", self.1))
     }
 }
 
-fn numbers(answers: &str) -> Vec<u32> {
-    answers.lines().flat_map(str::parse).collect()
+fn numbers(replies: &str) -> Vec<u32> {
+    replies.lines().flat_map(str::parse).collect()
 }
 
-fn is_reordered(answers: &str) -> bool {
-    !numbers(answers).is_sorted()
+fn is_reordered(replies: &str) -> bool {
+    !numbers(replies).is_sorted()
 }
 
-fn has_each_number_once(answers: &str) -> bool {
-    let mut numbers = numbers(answers);
+fn has_each_number_once(replies: &str) -> bool {
+    let mut numbers = numbers(replies);
     numbers.sort_unstable();
-    numbers.into_iter().eq(1..=REQUESTS)
+    numbers.into_iter().eq(1..=REQUEST_COUNT)
 }
 
 /// Returns the path of the Go test program, which is built without a symbol table.
@@ -92,44 +92,44 @@ fn go_program() -> Option<&'static Path> {
 }
 
 #[test]
-fn races_between_goroutines_appear() {
+fn preemption_exposes_goroutine_races() {
     if !can_trace() {
         return;
     }
     let Some(program) = go_program() else { return };
     for race in ["read-after-unlock", "two-sections", "two-writes"] {
-        Case(program, race).assert_race_needs_preemption_and_replays();
+        Case(program, race).assert_preemption_exposes_reproducible_race();
     }
-    Case(program, "locked").assert_correct_until(is_reordered);
+    Case(program, "locked").assert_correct_with_overlap(is_reordered);
 }
 
 #[test]
-fn spinning_on_a_paused_goroutine_ends_and_replays() {
+fn spin_on_paused_goroutine_terminates_deterministically() {
     if !can_trace() {
         return;
     }
     let Some(program) = go_program() else { return };
     let case = Case(program, "spin-lock");
-    let (seed, answers) = case.assert_correct_until(|answers| answers.contains("spinning"));
-    assert_eq!(case.answers(seed, true), answers);
+    let (seed, replies) = case.assert_correct_with_overlap(|replies| replies.contains("spinning"));
+    assert_eq!(case.collect_replies(seed, true), replies);
 }
 
 #[test]
-fn race_after_pthread_mutex_unlock_appears() {
+fn preemption_exposes_race_after_pthread_mutex_unlock() {
     if !can_trace() {
         return;
     }
     let program = compile(&["cc", "-pthread"], "races.c");
-    Case(&program, "read-after-unlock").assert_race_needs_preemption_and_replays();
-    Case(&program, "forking").assert_correct_until(is_reordered);
+    Case(&program, "read-after-unlock").assert_preemption_exposes_reproducible_race();
+    Case(&program, "forking").assert_correct_with_overlap(is_reordered);
 }
 
 #[test]
-fn race_between_rust_threads_appears() {
+fn preemption_exposes_rust_thread_race() {
     if !can_trace() {
         return;
     }
     let program = compile(&["rustc", "--edition=2021", "-Cstrip=symbols"], "races.rs");
-    Case(&program, "two-sections").assert_race_needs_preemption_and_replays();
-    Case(&program, "locked").assert_correct_until(is_reordered);
+    Case(&program, "two-sections").assert_preemption_exposes_reproducible_race();
+    Case(&program, "locked").assert_correct_with_overlap(is_reordered);
 }

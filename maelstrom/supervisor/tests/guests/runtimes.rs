@@ -2,17 +2,17 @@
 
 use std::process::Command;
 
-use crate::{can_trace, compile, is_installed, output, source};
+use crate::{can_trace, compile, is_installed, guest_output, source_path};
 
-fn assert_seed_decides(command: impl Fn() -> Command) {
-    let [first, replay, other] = [1, 1, 2].map(|seed| output(command(), seed));
+fn assert_output_depends_on_seed(command: impl Fn() -> Command) {
+    let [first, replay, other] = [1, 1, 2].map(|seed| guest_output(command(), seed));
     assert_eq!(first, replay);
     assert_ne!(first, other);
 }
 
-fn assert_seed_decides_script(tool: &str, arguments: &[&str]) {
+fn assert_script_output_depends_on_seed(tool: &str, arguments: &[&str]) {
     if is_installed(tool) {
-        assert_seed_decides(|| {
+        assert_output_depends_on_seed(|| {
             let mut command = Command::new(tool);
             command.args(arguments);
             command
@@ -21,53 +21,53 @@ fn assert_seed_decides_script(tool: &str, arguments: &[&str]) {
 }
 
 #[test]
-fn go_replays() {
+fn go_is_deterministic() {
     if !can_trace() {
         return;
     }
     if is_installed("go") {
         let program = compile(&["go", "build"], "threads.go");
-        assert_seed_decides(|| Command::new(&program));
+        assert_output_depends_on_seed(|| Command::new(&program));
     }
 }
 
 #[test]
-fn cpp_random_device_replays() {
+fn cpp_random_device_is_deterministic() {
     if !can_trace() {
         return;
     }
     if is_installed("g++") {
         let program = compile(&["g++"], "random.cpp");
-        assert_seed_decides(|| Command::new(&program));
+        assert_output_depends_on_seed(|| Command::new(&program));
     }
 }
 
 #[test]
-fn python_replays() {
+fn python_is_deterministic() {
     if !can_trace() {
         return;
     }
     // Pass -B so that the first run writes no bytecode cache, which would change the second run.
-    assert_seed_decides_script("python3", &["-B", source("threads.py").to_str().unwrap()]);
+    assert_script_output_depends_on_seed("python3", &["-B", source_path("threads.py").to_str().unwrap()]);
 }
 
 #[test]
-fn ruby_replays() {
+fn ruby_is_deterministic() {
     if !can_trace() {
         return;
     }
     let script =
         "4.times.map { |i| Thread.new { sleep 60; p [i, rand, Time.now.nsec] } }.each(&:join)";
-    assert_seed_decides_script("ruby", &["-e", script]);
+    assert_script_output_depends_on_seed("ruby", &["-e", script]);
 }
 
 #[test]
-fn node_replays() {
+fn node_js_is_deterministic() {
     if !can_trace() {
         return;
     }
     let script =
         "setTimeout(() => console.log(Math.random(), crypto.randomUUID(), Date.now()), 60000)";
     let script = format!("const crypto = require('crypto'); {script}");
-    assert_seed_decides_script("node", &["-e", &script]);
+    assert_script_output_depends_on_seed("node", &["-e", &script]);
 }

@@ -5,7 +5,7 @@ use std::io;
 use seccompiler::TargetArch;
 use syscalls::Sysno;
 
-use super::{FUNCTION_SIZE, OldCall, WALL_CLOCKS};
+use super::{FUNCTION_SIZE, LegacyCall, WALL_CLOCK_MASK};
 use crate::platform::clock;
 use crate::platform::kernel::tracee::Tracee;
 
@@ -45,13 +45,13 @@ pub const VDSO_FUNCTIONS: [&str; 3] = [
 ];
 
 /// The number of functions in the code below.
-pub(super) const FUNCTIONS: usize = VDSO_FUNCTIONS.len();
+pub(super) const FUNCTION_COUNT: usize = VDSO_FUNCTIONS.len();
 
 /// The register set that holds the number of the current system call.
 const NT_ARM_SYSTEM_CALL: i32 = 0x404;
 
 /// The size of every instruction, in bytes.
-const INSTRUCTION: u64 = 4;
+const INSTRUCTION_SIZE: u64 = 4;
 
 // The supervisor stores this code as data, and only guests execute it. `.org` fails if a function is too long.
 std::arch::global_asm!(
@@ -90,11 +90,11 @@ std::arch::global_asm!(
     ".popsection",
     size = const FUNCTION_SIZE,
     shared = const SHARED_ADDRESS,
-    wall_clocks = const WALL_CLOCKS,
-    wall = const clock::WALL,
-    monotonic = const clock::MONOTONIC,
-    reads_left = const clock::READS_LEFT,
-    tick = const clock::TICK,
+    wall_clocks = const WALL_CLOCK_MASK,
+    wall = const clock::WALL_CLOCK_SHM_OFFSET,
+    monotonic = const clock::MONOTONIC_CLOCK_SHM_OFFSET,
+    reads_left = const clock::READS_LEFT_OFFSET,
+    tick = const clock::TICK_NANOS,
 );
 
 /// Returns a jump to the function with this index in [`VDSO_FUNCTIONS`].
@@ -117,7 +117,7 @@ pub fn fast_path_patch(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
     None
 }
 
-pub fn old_call(_: Sysno) -> Option<OldCall> {
+pub fn legacy_call(_: Sysno) -> Option<LegacyCall> {
     None
 }
 
@@ -187,7 +187,7 @@ impl Registers {
     }
 
     /// Sets the registers to make this system call. Missing arguments are zero.
-    pub fn calling(mut self, call: Sysno, arguments: &[u64]) -> Registers {
+    pub fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         self.general.regs[..6].fill(0);
         self.general.regs[..arguments.len()].copy_from_slice(arguments);
         self.general.regs[8] = call.id() as u64;
@@ -202,14 +202,14 @@ impl Registers {
     }
 
     /// Sets the registers to return `result` from the current system call, skipping the call if it has not run yet.
-    pub fn returning(mut self, result: i64) -> Registers {
+    pub fn with_return(mut self, result: i64) -> Registers {
         self.is_outside_call = true;
         self.with_result(result)
     }
 
     /// Sets the registers to execute the current `svc` instruction again.
-    pub fn restarting(mut self) -> Registers {
-        self.general.pc -= INSTRUCTION;
+    pub fn with_restart(mut self) -> Registers {
+        self.general.pc -= INSTRUCTION_SIZE;
         self.is_outside_call = true;
         self
     }
@@ -220,18 +220,18 @@ impl Registers {
         const MRS_CNTFRQ: u32 = 0xd53b_e000;
         const MRS_CNTVCT: u32 = 0xd53b_e040;
         const MRS_CNTVCTSS: u32 = 0xd53b_e0c0;
-        const TARGET: u32 = 0x1f;
+        const TARGET_REGISTER_MASK: u32 = 0x1f;
         let instruction = u32::from_le_bytes(code);
-        let value = match instruction & !TARGET {
+        let value = match instruction & !TARGET_REGISTER_MASK {
             MRS_CNTFRQ => 1_000_000_000,
             MRS_CNTVCT | MRS_CNTVCTSS => counter,
             _ => return None,
         };
         // Register 31 is the zero register, which ignores writes.
-        if let Some(target) = self.general.regs.get_mut((instruction & TARGET) as usize) {
+        if let Some(target) = self.general.regs.get_mut((instruction & TARGET_REGISTER_MASK) as usize) {
             *target = value;
         }
-        self.general.pc += INSTRUCTION;
+        self.general.pc += INSTRUCTION_SIZE;
         self.is_outside_call = true;
         Some(self)
     }

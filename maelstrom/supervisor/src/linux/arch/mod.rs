@@ -2,7 +2,8 @@
 //! that each architecture implements.
 //!
 //! The rest of the supervisor sees only system calls that exist on all architectures, with a uniform argument order.
-//! [`Registers::call`] translates architecture-specific calls into these, except for the calls listed in [`OldCall`].
+//! [`Registers::call`] translates architecture-specific calls into these, except for the calls listed in
+//! [`LegacyCall`].
 
 #[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
 #[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]
@@ -16,14 +17,14 @@ pub use atomics::points_around_atomics;
 pub use native::{
     CALL_AND_TRAP, CAN_ALWAYS_TRAP_COUNTER, FSTATAT, HIDDEN_HWCAP2, RANDOM_FUNCTION, Registers,
     SECCOMP_ARCH, SHARED_ADDRESS, TRAP, UNTRACED, VDSO_FUNCTIONS, fast_path_patch, jump_to_shared,
-    old_call,
+    legacy_call,
 };
 
 /// A legacy system call that exists only on some architectures. It cannot be translated to its modern equivalent,
 /// because the two take different structures.
 #[derive(Clone, Copy)]
 #[cfg_attr(target_arch = "aarch64", expect(dead_code))]
-pub enum OldCall {
+pub enum LegacyCall {
     Alarm,
     Poll,
     Select,
@@ -37,10 +38,10 @@ pub const CALL_SITE_SIZE: usize = 16;
 
 /// The number of bytes reserved for each function in [`shared_code`].
 const FUNCTION_SIZE: usize = 256;
-const CODE_SIZE: usize = FUNCTION_SIZE * native::FUNCTIONS;
+const CODE_SIZE: usize = FUNCTION_SIZE * native::FUNCTION_COUNT;
 
 /// A bit mask of the clock IDs that read the wall clock. The highest such ID is 11.
-const WALL_CLOCKS: u32 = 1 << libc::CLOCK_REALTIME
+const WALL_CLOCK_MASK: u32 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_REALTIME_COARSE
     | 1 << libc::CLOCK_REALTIME_ALARM
     | 1 << libc::CLOCK_TAI;

@@ -5,7 +5,7 @@ use std::io;
 use seccompiler::TargetArch;
 use syscalls::Sysno;
 
-use super::{FUNCTION_SIZE, OldCall, WALL_CLOCKS};
+use super::{FUNCTION_SIZE, LegacyCall, WALL_CLOCK_MASK};
 use crate::platform::clock;
 use crate::platform::go::shortcuts;
 use crate::platform::kernel::tracee::Tracee;
@@ -65,7 +65,7 @@ const GO_CALL_SITES: [&[u8]; 2] = [
 ];
 
 /// The number of functions in the code below.
-pub(super) const FUNCTIONS: usize = VDSO_FUNCTIONS.len() + GO_CALL_SITES.len();
+pub(super) const FUNCTION_COUNT: usize = VDSO_FUNCTIONS.len() + GO_CALL_SITES.len();
 
 // The supervisor stores this code as data, and only guests execute it. `.org` fails if a function is too long.
 std::arch::global_asm!(
@@ -130,17 +130,17 @@ std::arch::global_asm!(
     "2: mov eax, 35; ret",
     ".org eddy_supervisor_code + 7 * {size}",
     ".popsection",
-    sleeps_left = const SHARED_ADDRESS + shortcuts::SLEEPS_LEFT as u64,
-    wake_count = const SHARED_ADDRESS + shortcuts::WAKE_COUNT as u64,
-    wakes = const SHARED_ADDRESS + shortcuts::WAKES as u64,
+    sleeps_left = const SHARED_ADDRESS + shortcuts::SLEEPS_LEFT_OFFSET as u64,
+    wake_count = const SHARED_ADDRESS + shortcuts::WAKE_COUNT_OFFSET as u64,
+    wakes = const SHARED_ADDRESS + shortcuts::WAKE_ADDRESSES_OFFSET as u64,
     max_wakes = const shortcuts::MAX_WAKES,
-    short_sleep = const shortcuts::SHORT_SLEEP,
+    short_sleep = const shortcuts::SHORT_SLEEP_NANOS,
     size = const FUNCTION_SIZE,
-    wall_clocks = const WALL_CLOCKS,
-    wall = const SHARED_ADDRESS + clock::WALL as u64,
-    monotonic = const SHARED_ADDRESS + clock::MONOTONIC as u64,
-    reads_left = const SHARED_ADDRESS + clock::READS_LEFT as u64,
-    tick = const clock::TICK,
+    wall_clocks = const WALL_CLOCK_MASK,
+    wall = const SHARED_ADDRESS + clock::WALL_CLOCK_SHM_OFFSET as u64,
+    monotonic = const SHARED_ADDRESS + clock::MONOTONIC_CLOCK_SHM_OFFSET as u64,
+    reads_left = const SHARED_ADDRESS + clock::READS_LEFT_OFFSET as u64,
+    tick = const clock::TICK_NANOS,
 );
 
 /// Returns `mov eax, address; jmp rax` for the function with this index in [`VDSO_FUNCTIONS`].
@@ -162,14 +162,14 @@ pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     Some((syscall - 5, vec![0xe8, a, b, c, d]))
 }
 
-pub fn old_call(call: Sysno) -> Option<OldCall> {
+pub fn legacy_call(call: Sysno) -> Option<LegacyCall> {
     Some(match call {
-        Sysno::alarm => OldCall::Alarm,
-        Sysno::poll => OldCall::Poll,
-        Sysno::select => OldCall::Select,
-        Sysno::time => OldCall::Time,
-        Sysno::utime | Sysno::utimes => OldCall::SetTimes(0),
-        Sysno::futimesat => OldCall::SetTimes(1),
+        Sysno::alarm => LegacyCall::Alarm,
+        Sysno::poll => LegacyCall::Poll,
+        Sysno::select => LegacyCall::Select,
+        Sysno::time => LegacyCall::Time,
+        Sysno::utime | Sysno::utimes => LegacyCall::SetTimes(0),
+        Sysno::futimesat => LegacyCall::SetTimes(1),
         _ => return None,
     })
 }
@@ -269,7 +269,7 @@ impl Registers {
     }
 
     /// Sets the registers to make this system call. Missing arguments are zero.
-    pub fn calling(mut self, call: Sysno, arguments: &[u64]) -> Registers {
+    pub fn with_call(mut self, call: Sysno, arguments: &[u64]) -> Registers {
         let r = &mut self.general;
         (r.rax, r.orig_rax) = (call.id() as u64, call.id() as u64);
         [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9] =
@@ -284,15 +284,15 @@ impl Registers {
     }
 
     /// Sets the registers to return `result` from the current system call, skipping the call if it has not run yet.
-    pub fn returning(mut self, result: i64) -> Registers {
+    pub fn with_return(mut self, result: i64) -> Registers {
         self.general.orig_rax = u64::MAX;
         self.with_result(result)
     }
 
     /// Sets the registers to execute the current `syscall` instruction again.
-    pub fn restarting(mut self) -> Registers {
+    pub fn with_restart(mut self) -> Registers {
         self.general.rip -= 2;
-        self.returning(self.general.orig_rax as i64)
+        self.with_return(self.general.orig_rax as i64)
     }
 
     /// Emulates `code` if it starts with `rdtsc` or `rdtscp`, and returns the resulting registers. The counter runs at

@@ -55,7 +55,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
     };
     let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
     // Determine the opcode map, and the length of the escape sequence or VEX/EVEX prefix that selects it.
-    let (map, escapes) = match *rest {
+    let (map, escape_length) = match *rest {
         [0x0f, 0x38, ..] => (2, 2),
         [0x0f, 0x3a, ..] => (3, 2),
         [0x0f, ..] => (1, 1),
@@ -64,7 +64,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         [0x62, selector, ..] => (selector & 0x07, 4),
         _ => (0, 0),
     };
-    let (&opcode, operand_bytes) = rest.get(escapes..)?.split_first()?;
+    let (&opcode, operand_bytes) = rest.get(escape_length..)?.split_first()?;
     let operands = match map {
         0 => one_byte_operands(opcode, prefixes, operand_bytes)?,
         1 => two_byte_operands(opcode),
@@ -84,16 +84,16 @@ fn decode(code: &[u8]) -> Option<Instruction> {
         _ => None,
     };
     Some(Instruction {
-        length: prefixes.len() + escapes + 1 + operand_length,
+        length: prefixes.len() + escape_length + 1 + operand_length,
         atomic,
     })
 }
 
 fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Option<Operands> {
     use Operands::{Immediate, ModRm};
-    let is_wide = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
-    let is_short = prefixes.contains(&OPERAND_SIZE) && !is_wide;
-    let word = if is_short { 2 } else { 4 };
+    let is_64_bit = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
+    let is_16_bit = prefixes.contains(&OPERAND_SIZE) && !is_64_bit;
+    let immediate_size = if is_16_bit { 2 } else { 4 };
     // `test`, `not`, `neg`, `mul` and `div` share an opcode, but only `test` has an immediate value.
     let is_test = operand_bytes
         .first()
@@ -102,20 +102,20 @@ fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Optio
         0x00..=0x3f => match opcode & 7 {
             0..=3 => ModRm(0),
             4 => Immediate(1),
-            5 => Immediate(word),
+            5 => Immediate(immediate_size),
             _ => return None,
         },
         0x50..=0x5f | 0x90..=0x99 | 0x9b..=0x9f | 0xa4..=0xa7 | 0xaa..=0xaf => Immediate(0),
         0xc3 | 0xc9 | 0xcc | 0xf4 | 0xf5 | 0xf8..=0xfd => Immediate(0),
         0x6a | 0x70..=0x7f | 0xa8 | 0xb0..=0xb7 | 0xcd | 0xe0..=0xe3 | 0xeb => Immediate(1),
-        0xb8..=0xbf if is_wide => Immediate(8),
-        0x68 | 0xa9 | 0xb8..=0xbf => Immediate(word),
+        0xb8..=0xbf if is_64_bit => Immediate(8),
+        0x68 | 0xa9 | 0xb8..=0xbf => Immediate(immediate_size),
         0xe8 | 0xe9 => Immediate(4),
         0xf6 if is_test => ModRm(1),
-        0xf7 if is_test => ModRm(word),
+        0xf7 if is_test => ModRm(immediate_size),
         0x63 | 0x84..=0x8f | 0xd0..=0xd3 | 0xd8..=0xdf | 0xf6 | 0xf7 | 0xfe | 0xff => ModRm(0),
         0x6b | 0x80 | 0x83 | 0xc0 | 0xc1 | 0xc6 => ModRm(1),
-        0x69 | 0x81 | 0xc7 => ModRm(word),
+        0x69 | 0x81 | 0xc7 => ModRm(immediate_size),
         _ => return None,
     })
 }

@@ -18,12 +18,12 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::exec::path_for_guest;
 use crate::platform::guest::Guest;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, Handled, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 
 /// The offsets of `stx_ino`, `stx_atime` and `stx_dev_major` in `struct statx`.
-const STATX_INODE: u64 = 32;
-const STATX_TIMES: u64 = 64;
-const STATX_DEVICE: u64 = 136;
+const STATX_INODE_OFFSET: u64 = 32;
+const STATX_TIMES_OFFSET: u64 = 64;
+const STATX_DEVICE_OFFSET: u64 = 136;
 
 /// A timestamp that is this close to the guest's current time is assumed to have been read from the guest's clock. If a
 /// timestamp that was copied from another file happens to be this close, it is merely replaced with the real time.
@@ -31,8 +31,8 @@ const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
 impl Guest {
     /// Handles `openat`, replacing files that would reveal the real machine.
-    pub(super) fn open(&mut self, id: Id) -> Handled {
-        let mut call = self.translate(id, Sysno::openat)?;
+    pub(super) fn handle_open(&mut self, id: Id) -> HandlerResult {
+        let mut call = self.translate_paths(id, Sysno::openat)?;
         let flags = call.arguments[2] as i32;
         let name = call.path(1).and_then(Path::to_str).unwrap_or_default();
         if is_hidden(name) {
@@ -40,73 +40,73 @@ impl Guest {
         }
         if let Some(text) = self.virtual_file(name) {
             let file = memory_file(&text)?;
-            call.arguments[1] = self.pass_path(0, path_for_guest(&file).as_ref())?;
+            call.arguments[1] = self.copy_path_to_scratch(0, path_for_guest(&file).as_ref())?;
             call.arguments[2] &= !(libc::O_NOFOLLOW as u64);
             return self
-                .perform(id, Sysno::openat, &call.arguments)
+                .execute_call(id, Sysno::openat, &call.arguments)
                 .map(Outcome::returning);
         }
 
-        let Some(path) = call.locate(1) else {
-            return self.forward(id, Sysno::openat, &call);
+        let Some(path) = call.resolve_path(1) else {
+            return self.forward_call(id, Sysno::openat, &call);
         };
-        let existing = path.metadata().ok();
-        if let Some(fifo) = existing.as_ref().filter(|it| it.file_type().is_fifo()) {
+        let existing_file = path.metadata().ok();
+        if let Some(fifo) = existing_file.as_ref().filter(|metadata| metadata.file_type().is_fifo()) {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
         // Opening a file for appending counts as a write, because a shell's writes through a redirected standard stream
         // are not traced.
-        let modifying_flags = match existing {
+        let modifying_flags = match existing_file {
             Some(_) => libc::O_TRUNC | libc::O_APPEND,
             None => libc::O_CREAT,
         };
         if flags & modifying_flags == 0 {
-            return self.forward(id, Sysno::openat, &call);
+            return self.forward_call(id, Sysno::openat, &call);
         }
-        let result = self.perform(id, Sysno::openat, &call.arguments)?;
+        let result = self.execute_call(id, Sysno::openat, &call.arguments)?;
         let (mut mounts, now) = (self.shared.mounts.borrow_mut(), self.clock.wall());
-        match existing {
+        match existing_file {
             _ if result < 0 => {}
-            Some(file) => mounts.note_write(Inode::from(&file), now),
-            None => self.has_created_real_files |= !mounts.note_creation(&path, now),
+            Some(file) => mounts.record_write(Inode::from(&file), now),
+            None => self.has_created_real_files |= !mounts.record_creation(&path, now),
         }
         Ok(Outcome::returning(result))
     }
 
-    /// Handles a non-blocking call that modifies the file with the descriptor `number`.
-    pub(super) fn change_file(&mut self, id: Id, number: u64) -> Handled {
-        Ok(self.note_write(&self.descriptor(id, number)?))
+    /// Handles a non-blocking call that modifies the file with the descriptor `fd`.
+    pub(super) fn handle_file_change(&mut self, id: Id, fd: u64) -> HandlerResult {
+        Ok(self.record_write(&self.descriptor(id, fd)?))
     }
 
     /// Updates a file's modification time, and lets the write proceed.
-    pub(super) fn note_write(&self, file: &Descriptor) -> Outcome {
+    pub(super) fn record_write(&self, file: &Descriptor) -> Outcome {
         let mut mounts = self.shared.mounts.borrow_mut();
-        mounts.note_write(Inode::from(&file.stat), self.clock.wall());
+        mounts.record_write(Inode::from(&file.stat), self.clock.wall());
         Outcome::PROCEED
     }
 
     /// Handles `sendfile`. Unless both files are regular files, the call could block, so it fails with
     /// `EINVAL` as it does for unsupported files. Runtimes then copy the bytes themselves.
-    pub(super) fn send_file(&mut self, id: Id) -> Handled {
-        let (_, [output, input, ..]) = self.call_of(id);
-        for number in [output, input] {
-            if self.descriptor(id, number)?.file_type() != FileType::RegularFile {
+    pub(super) fn send_file(&mut self, id: Id) -> HandlerResult {
+        let (_, [output, input, ..]) = self.tracee_and_arguments(id);
+        for fd in [output, input] {
+            if self.descriptor(id, fd)?.file_type() != FileType::RegularFile {
                 return Err(Abort::Errno(libc::EINVAL));
             }
         }
-        self.change_file(id, output)
+        self.handle_file_change(id, output)
     }
 
     /// Handles `fstat`, `fstatat` and `statx`.
-    pub(super) fn stat(&mut self, id: Id, call: Sysno) -> Handled {
-        let translated = self.translate(id, call)?;
+    pub(super) fn handle_stat(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let translated_call = self.translate_paths(id, call)?;
         // Let the kernel handle absolute paths outside the mounts. That saves a ptrace stop for each of the hundreds of
         // files that an interpreter examines at startup.
-        if !translated.is_changed && translated.path(1).is_some_and(Path::is_absolute) {
+        if !translated_call.is_changed && translated_call.path(1).is_some_and(Path::is_absolute) {
             return Ok(Outcome::PROCEED);
         }
-        let arguments = translated.arguments;
-        let result = self.perform(id, call, &arguments)?;
+        let arguments = translated_call.arguments;
+        let result = self.execute_call(id, call, &arguments)?;
         if result != 0 {
             return Ok(Outcome::returning(result));
         }
@@ -114,13 +114,13 @@ impl Guest {
         let mut mounts = self.shared.mounts.borrow_mut();
         if call == Sysno::statx {
             let address = arguments[4];
-            let [number] = tracee.read_words(address + STATX_INODE)?;
-            let [device] = tracee.read_words(address + STATX_DEVICE)?;
+            let [number] = tracee.read_words(address + STATX_INODE_OFFSET)?;
+            let [device] = tracee.read_words(address + STATX_DEVICE_OFFSET)?;
             let device = rustix::fs::makedev(device as u32, (device >> 32) as u32);
             if let Some(times) = mounts.times(Inode { device, number }) {
                 let [[a, b], [c, d], [e, f], [g, h]] =
                     [times.accessed, times.created, times.changed, times.modified].map(timespec);
-                tracee.write_words(address + STATX_TIMES, [a, b, c, d, e, f, g, h])?;
+                tracee.write_words(address + STATX_TIMES_OFFSET, [a, b, c, d, e, f, g, h])?;
             }
         } else {
             let address = arguments[if call == Sysno::fstat { 1 } else { 2 }];
@@ -137,44 +137,44 @@ impl Guest {
 
     /// Handles `utimensat`. The virtual date is never written to the real file system, because tools that run later
     /// would consider the file stale.
-    pub(super) fn set_times(&mut self, id: Id) -> Handled {
+    pub(super) fn set_times(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
-        let mut call = self.translate(id, Sysno::utimensat)?;
-        let (tracee, [number, name, address, flags, ..]) = self.call_of(id);
+        let mut call = self.translate_paths(id, Sysno::utimensat)?;
+        let (tracee, [fd, name, address, flags, ..]) = self.tracee_and_arguments(id);
         let now = self.clock.wall();
-        let mut requested = [NOW; 2];
+        let mut requested_times = [NOW; 2];
         if address != 0 {
             let [a, b, c, d] = tracee.read_words(address)?;
-            requested = [[a, b], [c, d]];
-            let real = requested.map(|time| match parse_timespec(time) {
-                Some(exact) if exact.abs_diff(now) < CLOCK_TOLERANCE => NOW,
+            requested_times = [[a, b], [c, d]];
+            let real_times = requested_times.map(|time| match parse_timespec(time) {
+                Some(timestamp) if timestamp.abs_diff(now) < CLOCK_TOLERANCE => NOW,
                 _ => time,
             });
-            let bytes = real.map(|time| time.map(u64::to_ne_bytes));
-            call.arguments[2] = self.pass_bytes(1, bytes.as_flattened().as_flattened())?;
+            let bytes = real_times.map(|time| time.map(u64::to_ne_bytes));
+            call.arguments[2] = self.copy_to_scratch(1, bytes.as_flattened().as_flattened())?;
         }
-        let result = self.perform(id, Sysno::utimensat, &call.arguments)?;
+        let result = self.execute_call(id, Sysno::utimensat, &call.arguments)?;
 
-        let file = match call.locate(1) {
+        let file = match call.resolve_path(1) {
             _ if result != 0 => None,
-            _ if name == 0 => Some(Inode::from(&self.descriptor(id, number)?.stat)),
+            _ if name == 0 => Some(Inode::from(&self.descriptor(id, fd)?.stat)),
             Some(path) if flags as i32 & libc::AT_SYMLINK_NOFOLLOW != 0 => {
                 path.symlink_metadata().ok().as_ref().map(Inode::from)
             }
             path => path
-                .and_then(|it| it.metadata().ok())
+                .and_then(|path| path.metadata().ok())
                 .as_ref()
                 .map(Inode::from),
         };
         let mut mounts = self.shared.mounts.borrow_mut();
         if let Some(times) = file.and_then(|file| mounts.times(file)) {
             times.changed = now;
-            for (time, new) in [&mut times.accessed, &mut times.modified]
+            for (time, new_time) in [&mut times.accessed, &mut times.modified]
                 .into_iter()
-                .zip(requested)
+                .zip(requested_times)
             {
-                if new[1] != libc::UTIME_OMIT as u64 {
-                    *time = parse_timespec(new).unwrap_or(now);
+                if new_time[1] != libc::UTIME_OMIT as u64 {
+                    *time = parse_timespec(new_time).unwrap_or(now);
                 }
             }
         }
@@ -182,32 +182,32 @@ impl Guest {
     }
 
     /// Handles `getdents64`. A mounted directory is listed in the same order on every file system.
-    pub(super) fn list_directory(&mut self, id: Id) -> Handled {
-        let (tracee, [number, address, capacity, ..]) = self.call_of(id);
-        let directory = self.descriptor(id, number)?;
+    pub(super) fn list_directory(&mut self, id: Id) -> HandlerResult {
+        let (tracee, [fd, address, capacity, ..]) = self.tracee_and_arguments(id);
+        let directory = self.descriptor(id, fd)?;
         let inode = Inode::from(&directory.stat);
         if self.shared.mounts.borrow_mut().times(inode).is_none() {
             return Ok(Outcome::PROCEED);
         }
         let path = format!("/proc/self/fd/{}", directory.as_fd().as_raw_fd());
-        let (Ok(entries), Ok(position)) = (entries(path.as_ref()), rustix::fs::tell(&directory))
+        let (Ok(entries), Ok(position)) = (sorted_entries(path.as_ref()), rustix::fs::tell(&directory))
         else {
             // The kernel reports the error to the guest.
             return Ok(Outcome::PROCEED);
         };
 
         let (mut bytes, mut new_position) = (Vec::new(), position);
-        let unread = &entries[entries.partition_point(|entry| entry.end <= position)..];
+        let remaining_entries = &entries[entries.partition_point(|entry| entry.next_position <= position)..];
         // Entries with the same hash share a directory position, so they must be returned by the same call.
-        for group in unread.chunk_by(|a, b| a.end == b.end) {
-            let records: Vec<u8> = group.iter().flat_map(Entry::record).collect();
+        for group in remaining_entries.chunk_by(|a, b| a.next_position == b.next_position) {
+            let records: Vec<u8> = group.iter().flat_map(Entry::encode).collect();
             if bytes.len() + records.len() > capacity as u32 as usize {
                 break;
             }
             bytes.extend(records);
-            new_position = group[0].end;
+            new_position = group[0].next_position;
         }
-        if bytes.is_empty() && !unread.is_empty() {
+        if bytes.is_empty() && !remaining_entries.is_empty() {
             return Err(Abort::Errno(libc::EINVAL));
         }
         tracee.write(address, &bytes)?;
@@ -221,7 +221,7 @@ impl Guest {
 struct Entry {
     /// The position in the directory after this entry. As on ext4, it is a hash of the name, so it stays valid when
     /// other entries are added or removed. The order is therefore not alphabetical.
-    end: u64,
+    next_position: u64,
     name: Vec<u8>,
     inode: u64,
     kind: u8,
@@ -233,7 +233,7 @@ impl Entry {
             |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         Entry {
             // Keep the position below 2³¹, so that every file system accepts it.
-            end: 1 + (name.iter().fold(0, mix) >> 34),
+            next_position: 1 + (name.iter().fold(0, mix) >> 34),
             name,
             inode,
             kind: (mode >> 12) as u8,
@@ -241,9 +241,9 @@ impl Entry {
     }
 
     /// Returns the entry as a `struct linux_dirent64`.
-    fn record(&self) -> Vec<u8> {
+    fn encode(&self) -> Vec<u8> {
         let size = (offset_of!(libc::dirent64, d_name) + self.name.len() + 1).next_multiple_of(8);
-        let mut record = [self.inode, self.end].map(u64::to_ne_bytes).concat();
+        let mut record = [self.inode, self.next_position].map(u64::to_ne_bytes).concat();
         record.extend((size as u16).to_ne_bytes());
         record.push(self.kind);
         record.extend(&self.name);
@@ -253,7 +253,7 @@ impl Entry {
 }
 
 /// Returns the entries of a directory, sorted by position.
-fn entries(directory: &Path) -> io::Result<Vec<Entry>> {
+fn sorted_entries(directory: &Path) -> io::Result<Vec<Entry>> {
     let mut entries = Vec::new();
     for name in [".", ".."] {
         let file = directory.join(name).metadata()?;

@@ -6,17 +6,17 @@ use super::time::read_timespec;
 use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::Thread;
-use crate::platform::thread::{Abort, Event, Futex, Handled, Id, Outcome, Resume, State, Wait};
+use crate::platform::thread::{Abort, Event, Futex, HandlerResult, Id, Outcome, Resume, State, Wait};
 
-const ANY: u32 = u32::MAX;
+const MATCH_ANY_BITSET: u32 = u32::MAX;
 
 /// The bit fields of a priority-inheritance futex.
-const OWNER: i32 = 0x3fff_ffff;
-const HAS_WAITERS: i32 = i32::MIN;
+const OWNER_MASK: i32 = 0x3fff_ffff;
+const WAITERS_BIT: i32 = i32::MIN;
 
 impl Guest {
-    pub(super) fn futex(&mut self, id: Id) -> Handled {
-        let (tracee, [address, operation, value, fourth, second_address, last]) = self.call_of(id);
+    pub(super) fn handle_futex(&mut self, id: Id) -> HandlerResult {
+        let (tracee, [address, operation, value, timeout_or_value2, second_address, value3]) = self.tracee_and_arguments(id);
         let (operation, value) = (operation as i32, value as i32);
         let process = self.thread(id).process;
         let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
@@ -28,42 +28,42 @@ impl Guest {
         let mut futex = Futex {
             address,
             value,
-            bitset: ANY,
+            bitset: MATCH_ANY_BITSET,
             is_shared,
             ticket: self.stops,
         };
         match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAIT => {
-                let timeout = read_timespec(tracee, fourth)?;
-                let deadline = timeout.map(|length| match length {
+                let timeout = read_timespec(tracee, timeout_or_value2)?;
+                let deadline = timeout.map(|duration| match duration {
                     Duration::ZERO => Deadline::At(self.clock.now()),
-                    _ => self.clock.after(length),
+                    _ => self.clock.after(duration),
                 });
                 self.await_futex(id, futex, deadline)
             }
             libc::FUTEX_WAIT_BITSET => {
-                futex.bitset = last as u32;
-                let end = read_timespec(tracee, fourth)?;
+                futex.bitset = value3 as u32;
+                let end = read_timespec(tracee, timeout_or_value2)?;
                 self.await_futex(id, futex, end.map(|end| Deadline::on_clock(clock, end)))
             }
             command @ (libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET) => {
                 if command == libc::FUTEX_WAKE_BITSET {
-                    futex.bitset = last as u32;
+                    futex.bitset = value3 as u32;
                 }
                 let limit = value.max(1) as usize;
-                let mut woken = self.wake_futex(process, address, futex.bitset, limit);
+                let mut woken_count = self.wake_futex(process, address, futex.bitset, limit);
                 if is_shared {
-                    woken += self.wake_other_processes(process);
+                    woken_count += self.wake_other_processes(process);
                 }
-                Ok(Outcome::Yield(Resume::Return(woken.min(limit) as i64)))
+                Ok(Outcome::Yield(Resume::Return(woken_count.min(limit) as i64)))
             }
             command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
-                if command == libc::FUTEX_CMP_REQUEUE && tracee.read_i32(address)? != last as i32 {
+                if command == libc::FUTEX_CMP_REQUEUE && tracee.read_i32(address)? != value3 as i32 {
                     return Err(Abort::Errno(libc::EAGAIN));
                 }
-                let mut count = self.wake_futex(process, address, ANY, value as usize);
-                let waiters = self.futex_waiters(process, address, ANY);
-                for waiter in waiters.into_iter().take(fourth as u32 as usize) {
+                let mut count = self.wake_futex(process, address, MATCH_ANY_BITSET, value as usize);
+                let waiters = self.futex_waiters(process, address, MATCH_ANY_BITSET);
+                for waiter in waiters.into_iter().take(timeout_or_value2 as u32 as usize) {
                     if let State::Waiting(wait) = &mut self.thread(waiter).state
                         && let Event::Futex(futex) = &mut wait.event
                     {
@@ -73,34 +73,34 @@ impl Guest {
                 }
                 Ok(Outcome::Yield(Resume::Return(count as i64)))
             }
-            libc::FUTEX_TRYLOCK_PI if tracee.read_i32(address)? & OWNER != 0 => {
+            libc::FUTEX_TRYLOCK_PI if tracee.read_i32(address)? & OWNER_MASK != 0 => {
                 Err(Abort::Errno(libc::EAGAIN))
             }
             libc::FUTEX_TRYLOCK_PI => self.lock_pi(id, futex, None),
             libc::FUTEX_LOCK_PI => {
-                let end = read_timespec(tracee, fourth)?;
+                let end = read_timespec(tracee, timeout_or_value2)?;
                 self.lock_pi(id, futex, end.map(Deadline::Wall))
             }
             libc::FUTEX_UNLOCK_PI => self.unlock_pi(id, address),
-            _ => self.refuse("futex with a rare operation"),
+            _ => self.refuse_call("futex with a rare operation"),
         }
     }
 
-    fn await_futex(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> Handled {
+    fn await_futex(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> HandlerResult {
         if self.thread(id).tracee.read_i32(futex.address)? != futex.value {
             return Err(Abort::Errno(libc::EAGAIN));
         }
-        let timed_out = Resume::error(libc::ETIMEDOUT);
+        let on_timeout = Resume::error(libc::ETIMEDOUT);
         let wait = Wait::new(Event::Futex(futex), Resume::Return(0));
         match deadline {
-            None => self.block(id, wait),
+            None => self.block_thread(id, wait),
             Some(end) if self.clock.time_of(end) <= self.clock.now() => {
-                self.yield_now(id, timed_out)
+                self.yield_now(id, on_timeout)
             }
             // The kernel must not see this call, because it would compare the deadline with the real clock.
-            Some(_) => self.block(
+            Some(_) => self.block_thread(
                 id,
-                wait.until(deadline, timed_out)
+                wait.until(deadline, on_timeout)
                     .on_signal(Some(Resume::error(libc::EINTR))),
             ),
         }
@@ -153,17 +153,17 @@ impl Guest {
         waiters.into_iter().map(|(_, id)| id).collect()
     }
 
-    fn lock_pi(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> Handled {
+    fn lock_pi(&mut self, id: Id, futex: Futex, deadline: Option<Deadline>) -> HandlerResult {
         let tracee = self.thread(id).tracee;
         let word = tracee.read_i32(futex.address)?;
-        if word & OWNER == 0 {
+        if word & OWNER_MASK == 0 {
             tracee.write_i32(futex.address, word | id)?;
             return Ok(Outcome::returning(0));
         }
-        if word & OWNER == id {
+        if word & OWNER_MASK == id {
             return Err(Abort::Errno(libc::EDEADLK));
         }
-        tracee.write_i32(futex.address, word | HAS_WAITERS)?;
+        tracee.write_i32(futex.address, word | WAITERS_BIT)?;
         let futex = Futex {
             is_shared: false,
             ..futex
@@ -171,20 +171,20 @@ impl Guest {
         let wait = Wait::new(Event::Futex(futex), Resume::Return(0))
             .until(deadline, Resume::error(libc::ETIMEDOUT))
             .on_signal(Some(Resume::Restart));
-        self.block(id, wait)
+        self.block_thread(id, wait)
     }
 
     /// Hands the lock to the thread that has waited longest.
-    fn unlock_pi(&mut self, id: Id, address: u64) -> Handled {
+    fn unlock_pi(&mut self, id: Id, address: u64) -> HandlerResult {
         let Thread {
             tracee, process, ..
         } = *self.thread(id);
-        if tracee.read_i32(address)? & OWNER != id {
+        if tracee.read_i32(address)? & OWNER_MASK != id {
             return Err(Abort::Errno(libc::EPERM));
         }
-        let next = self.futex_waiters(process, address, ANY).first().copied();
-        tracee.write_i32(address, next.map_or(0, |next| next | HAS_WAITERS))?;
-        self.wake_futex(process, address, ANY, 1);
+        let next_owner = self.futex_waiters(process, address, MATCH_ANY_BITSET).first().copied();
+        tracee.write_i32(address, next_owner.map_or(0, |next_owner| next_owner | WAITERS_BIT))?;
+        self.wake_futex(process, address, MATCH_ANY_BITSET, 1);
         Ok(Outcome::Yield(Resume::Return(0)))
     }
 }

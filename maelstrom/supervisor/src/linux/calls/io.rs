@@ -7,33 +7,33 @@ use rustix::event::PollFlags;
 use rustix::fs::FileType;
 use syscalls::Sysno;
 
-use super::sockets::is_internet;
+use super::sockets::is_internet_socket;
 use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::socket;
 use crate::platform::kernel::tracee::Tracee;
-use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
 
 /// The maximum number of bytes that the supervisor copies for one call. Linux has a similar limit of about 2 GiB.
-const MAX_TRANSFER: usize = 1 << 30;
+const MAX_TRANSFER_BYTES: usize = 1 << 30;
 
 /// The virtual time between attempts to take a file lock.
-const LOCK_RETRY: Duration = Duration::from_millis(1);
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A buffer in the guest's memory.
-struct Span {
+struct GuestBuffer {
     address: u64,
     length: usize,
 }
 
 impl Guest {
-    pub(super) fn read(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, arguments) = self.call_of(id);
+    pub(super) fn handle_read(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, arguments) = self.tracee_and_arguments(id);
         let file = self.descriptor(id, arguments[0])?;
         if file.is_random_device() && matches!(call, Sysno::read | Sysno::readv) {
             let mut total = 0;
-            for span in spans(tracee, call, arguments)? {
-                total += self.fill_randomly(tracee, span.address, span.length)?;
+            for buffer in guest_buffers(tracee, call, arguments)? {
+                total += self.fill_with_random_bytes(tracee, buffer.address, buffer.length)?;
             }
             return Ok(Outcome::returning(total));
         }
@@ -48,21 +48,21 @@ impl Guest {
     }
 
     /// Handles `FIONREAD`, which a program may call in a busy loop, like `poll`.
-    pub(super) fn count_unread(&mut self, id: Id) -> Handled {
-        let file = self.descriptor(id, self.call_of(id).1[0])?;
+    pub(super) fn handle_fionread(&mut self, id: Id) -> HandlerResult {
+        let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         if !file.poll(PollFlags::IN)?.is_empty() {
             return Ok(Outcome::PROCEED);
         }
         self.proceed_unless_busy(id, file, PollFlags::IN)
     }
 
-    pub(super) fn write(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, arguments) = self.call_of(id);
+    pub(super) fn handle_write(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, arguments) = self.tracee_and_arguments(id);
         let file = self.descriptor(id, arguments[0])?;
-        let is_plain = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
+        let is_simple_write = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
             && (call != Sysno::sendto || arguments[4] == 0);
-        if is_plain && let Some(output) = self.streams.output_of(&file) {
-            let bytes = gather(tracee, &spans(tracee, call, arguments)?, 0, MAX_TRANSFER)?;
+        if is_simple_write && let Some(output) = self.streams.output_of(&file) {
+            let bytes = gather_bytes(tracee, &guest_buffers(tracee, call, arguments)?, 0, MAX_TRANSFER_BYTES)?;
             // Drain the pipe first to preserve the order, because it may still hold earlier untraced writes.
             output.drain();
             output.bytes.extend(&bytes);
@@ -70,14 +70,14 @@ impl Guest {
         }
         match file.file_type() {
             // A guest cannot connect an Internet socket, so only calls that can carry an address have to be rejected.
-            FileType::Socket if !is_plain && is_internet(&file)? => {
+            FileType::Socket if !is_simple_write && is_internet_socket(&file)? => {
                 return Err(Abort::Errno(libc::ENETUNREACH));
             }
             FileType::Fifo | FileType::Socket => {}
-            _ => return Ok(self.note_write(&file)),
+            _ => return Ok(self.record_write(&file)),
         }
-        if is_plain && may_block(&file, call, arguments)? {
-            return self.write_in_chunks(id, file, &spans(tracee, call, arguments)?);
+        if is_simple_write && may_block(&file, call, arguments)? {
+            return self.write_in_chunks(id, file, &guest_buffers(tracee, call, arguments)?);
         }
         if file.poll(PollFlags::OUT)?.is_empty() {
             return self.await_file(id, call, file, PollFlags::OUT);
@@ -87,67 +87,67 @@ impl Guest {
 
     /// Performs a blocking write on behalf of the guest. The data may not fit into the pipe, so the reader has to run
     /// between chunks.
-    fn write_in_chunks(&mut self, id: Id, file: Descriptor, spans: &[Span]) -> Handled {
+    fn write_in_chunks(&mut self, id: Id, file: Descriptor, buffers: &[GuestBuffer]) -> HandlerResult {
         let tracee = self.thread(id).tracee;
-        let total: usize = spans.iter().map(|span| span.length).sum();
-        let mut written = std::mem::take(&mut self.thread(id).written);
+        let total: usize = buffers.iter().map(|buffer| buffer.length).sum();
+        let mut bytes_written = std::mem::take(&mut self.thread(id).bytes_written);
         loop {
             let events = file.poll(PollFlags::OUT)?;
             if events.is_empty() {
-                self.thread(id).written = written;
+                self.thread(id).bytes_written = bytes_written;
                 let event = Event::Files(vec![(file, PollFlags::OUT)]);
-                let on_signal = (written == 0).then_some(Resume::Proceed);
-                return self.block(id, Wait::new(event, Resume::Retry).on_signal(on_signal));
+                let on_signal = (bytes_written == 0).then_some(Resume::Proceed);
+                return self.block_thread(id, Wait::new(event, Resume::Retry).on_signal(on_signal));
             }
             let result = if events != PollFlags::OUT {
                 None
             } else if file.file_type() == FileType::Socket {
-                socket::send(file.as_fd(), &gather(tracee, spans, written, MAX_TRANSFER)?).ok()
+                socket::send(file.as_fd(), &gather_bytes(tracee, buffers, bytes_written, MAX_TRANSFER_BYTES)?).ok()
             } else {
-                rustix::io::write(&file, &gather(tracee, spans, written, libc::PIPE_BUF)?).ok()
+                rustix::io::write(&file, &gather_bytes(tracee, buffers, bytes_written, libc::PIPE_BUF)?).ok()
             };
             match result {
-                Some(count) if written + count < total => written += count,
+                Some(count) if bytes_written + count < total => bytes_written += count,
                 Some(_) => return Ok(Outcome::Yield(Resume::Return(total as i64))),
                 // Let the kernel perform the guest's call, so that it reports the error and raises SIGPIPE.
-                None if written == 0 => return Ok(Outcome::PROCEED),
-                None => return Ok(Outcome::returning(written as i64)),
+                None if bytes_written == 0 => return Ok(Outcome::PROCEED),
+                None => return Ok(Outcome::returning(bytes_written as i64)),
             }
         }
     }
 
     /// Handles a call on a descriptor that is not ready.
-    fn await_file(&mut self, id: Id, call: Sysno, file: Descriptor, events: PollFlags) -> Handled {
-        if may_block(&file, call, self.call_of(id).1)? {
+    fn await_file(&mut self, id: Id, call: Sysno, file: Descriptor, events: PollFlags) -> HandlerResult {
+        if may_block(&file, call, self.tracee_and_arguments(id).1)? {
             let event = Event::Files(vec![(file, events)]);
-            return self.block(id, Wait::new(event, Resume::Proceed));
+            return self.block_thread(id, Wait::new(event, Resume::Proceed));
         }
         self.proceed_unless_busy(id, file, events)
     }
 
     /// Handles a non-blocking call on a descriptor. If the thread is in a busy loop, it is delayed briefly.
-    fn proceed_unless_busy(&mut self, id: Id, file: Descriptor, events: PollFlags) -> Handled {
-        let Some(length) = self.busy_wait(id) else {
+    fn proceed_unless_busy(&mut self, id: Id, file: Descriptor, events: PollFlags) -> HandlerResult {
+        let Some(delay) = self.record_idle_poll(id) else {
             return Ok(Outcome::PROCEED);
         };
         let wait = Wait::new(Event::Files(vec![(file, events)]), Resume::Proceed)
-            .until(Some(self.clock.after(length)), Resume::Proceed);
+            .until(Some(self.clock.after(delay)), Resume::Proceed);
         Ok(Outcome::Wait(wait))
     }
 
     /// Handles `flock` and the blocking lock commands of `fcntl` by retrying their non-blocking variants.
-    pub(super) fn lock_file(&mut self, id: Id, call: Sysno) -> Handled {
-        let (_, [number, command, lock, ..]) = self.call_of(id);
-        let attempt = match (call, command as i32) {
+    pub(super) fn lock_file(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (_, [fd, command, lock, ..]) = self.tracee_and_arguments(id);
+        let nonblocking_command = match (call, command as i32) {
             (Sysno::flock, operation) => operation | libc::LOCK_NB,
             (_, libc::F_SETLKW) => libc::F_SETLK,
             _ => libc::F_OFD_SETLK,
         };
-        let result = self.perform(id, call, &[number, attempt as u64, lock])?;
-        if attempt != command as i32 && result == -i64::from(libc::EAGAIN) {
+        let result = self.execute_call(id, call, &[fd, nonblocking_command as u64, lock])?;
+        if nonblocking_command != command as i32 && result == -i64::from(libc::EAGAIN) {
             let wait = Wait::new(Event::Never, Resume::Restart)
-                .until(Some(self.clock.after(LOCK_RETRY)), Resume::Restart)
-                .on_signal(Some(Resume::InterruptPerformed));
+                .until(Some(self.clock.after(LOCK_RETRY_INTERVAL)), Resume::Restart)
+                .on_signal(Some(Resume::InterruptAfterAttempt));
             return Ok(Outcome::Wait(wait));
         }
         Ok(Outcome::returning(result))
@@ -164,41 +164,41 @@ fn may_block(file: &Descriptor, call: Sysno, arguments: [u64; 6]) -> Result<bool
 }
 
 /// Returns the buffers of a read or write.
-fn spans(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<Span>, Abort> {
+fn guest_buffers(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<GuestBuffer>, Abort> {
     let [_, address, count, ..] = arguments;
-    let span = |address, length: u64| Span {
+    let buffer = |address, length: u64| GuestBuffer {
         address,
-        length: (length as usize).min(MAX_TRANSFER),
+        length: (length as usize).min(MAX_TRANSFER_BYTES),
     };
     if !matches!(call, Sysno::readv | Sysno::writev) {
-        return Ok(vec![span(address, count)]);
+        return Ok(vec![buffer(address, count)]);
     }
     if count > libc::UIO_MAXIOV as u64 {
         return Err(Abort::Errno(libc::EINVAL));
     }
-    let mut vector = vec![[[0; 8]; 2]; count as usize];
-    tracee.read(address, vector.as_flattened_mut().as_flattened_mut())?;
-    Ok(vector
+    let mut iovecs = vec![[[0; 8]; 2]; count as usize];
+    tracee.read(address, iovecs.as_flattened_mut().as_flattened_mut())?;
+    Ok(iovecs
         .into_iter()
-        .map(|[address, length]| span(u64::from_ne_bytes(address), u64::from_ne_bytes(length)))
+        .map(|[address, length]| buffer(u64::from_ne_bytes(address), u64::from_ne_bytes(length)))
         .collect())
 }
 
-/// Copies up to `limit` bytes from the guest's buffers, skipping the first `skipped` bytes.
-fn gather(
+/// Copies up to `limit` bytes from the guest's buffers, starting after the first `bytes_to_skip` bytes.
+fn gather_bytes(
     tracee: Tracee,
-    spans: &[Span],
-    mut skipped: usize,
+    buffers: &[GuestBuffer],
+    mut bytes_to_skip: usize,
     limit: usize,
 ) -> Result<Vec<u8>, Abort> {
     let mut bytes = Vec::new();
-    for span in spans {
-        let offset = skipped.min(span.length);
-        skipped -= offset;
+    for buffer in buffers {
+        let offset = bytes_to_skip.min(buffer.length);
+        bytes_to_skip -= offset;
         let start = bytes.len();
-        bytes.resize((start + span.length - offset).min(limit), 0);
+        bytes.resize((start + buffer.length - offset).min(limit), 0);
         tracee.read(
-            span.address.wrapping_add(offset as u64),
+            buffer.address.wrapping_add(offset as u64),
             &mut bytes[start..],
         )?;
     }

@@ -8,7 +8,7 @@ use syscalls::Sysno;
 use super::time::timeval;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
-use crate::platform::thread::{Abort, Handled, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 
 /// The number of cores that a guest sees, although only one of its threads runs at a time. Runtimes start one worker
 /// thread per core. With fewer cores, one or two blocking tasks could starve a thread pool. With more cores, the
@@ -16,38 +16,38 @@ use crate::platform::thread::{Abort, Handled, Id, Outcome};
 const CORES: u64 = 4;
 
 /// The total and the free memory in bytes. Garbage collectors use these values to size their heaps.
-const MEMORY: u64 = 8 << 30;
-const FREE_MEMORY: u64 = 6 << 30;
+const TOTAL_MEMORY_BYTES: u64 = 8 << 30;
+const FREE_MEMORY_BYTES: u64 = 6 << 30;
 
 /// The maximum number of random bytes that one call returns, as in Linux.
-const MAX_RANDOM: usize = (32 << 20) - 1;
+const MAX_RANDOM_BYTES: usize = (32 << 20) - 1;
 
 /// Guests cannot open paths with these prefixes. The cgroup files reveal real memory usage. In `hsperfdata`, a JVM
 /// lists and locks the files of other JVMs.
-const HIDDEN: [&str; 2] = ["/sys/fs/cgroup/", "/tmp/hsperfdata_"];
+const HIDDEN_PATH_PREFIXES: [&str; 2] = ["/sys/fs/cgroup/", "/tmp/hsperfdata_"];
 
 impl Guest {
-    pub(super) fn get_random(&mut self, id: Id) -> Handled {
-        let (tracee, [address, length, ..]) = self.call_of(id);
-        let count = self.fill_randomly(tracee, address, length as usize)?;
+    pub(super) fn get_random(&mut self, id: Id) -> HandlerResult {
+        let (tracee, [address, length, ..]) = self.tracee_and_arguments(id);
+        let count = self.fill_with_random_bytes(tracee, address, length as usize)?;
         Ok(Outcome::returning(count))
     }
 
     /// Fills guest memory with seeded random bytes, and returns the number of bytes written.
-    pub(super) fn fill_randomly(
+    pub(super) fn fill_with_random_bytes(
         &mut self,
         tracee: Tracee,
         address: u64,
         length: usize,
     ) -> io::Result<i64> {
-        let mut bytes = vec![0; length.min(MAX_RANDOM)];
-        self.entropy.fill_bytes(&mut bytes);
+        let mut bytes = vec![0; length.min(MAX_RANDOM_BYTES)];
+        self.entropy_rng.fill_bytes(&mut bytes);
         tracee.write(address, &bytes)?;
         Ok(bytes.len() as i64)
     }
 
-    pub(super) fn describe_machine(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, [first, second, third, ..]) = self.call_of(id);
+    pub(super) fn handle_machine_query(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, [first, second, third, ..]) = self.tracee_and_arguments(id);
         let now = self.clock.now();
         let mut result = 0;
         match call {
@@ -69,7 +69,7 @@ impl Guest {
                 let (processes, unit) = (1, 1);
                 #[rustfmt::skip]
                 tracee.write_words(first, [
-                    uptime, 0, 0, 0, MEMORY, FREE_MEMORY, 0, 0, 0, 0, processes, 0, 0, unit,
+                    uptime, 0, 0, 0, TOTAL_MEMORY_BYTES, FREE_MEMORY_BYTES, 0, 0, 0, 0, processes, 0, 0, unit,
                 ])?;
             }
             Sysno::getrusage => {
@@ -87,9 +87,9 @@ impl Guest {
     }
 
     /// Handles `personality`, keeping address space randomization disabled.
-    pub(super) fn set_personality(&mut self, id: Id) -> Handled {
-        let persona = self.call_of(id).1[0] | libc::ADDR_NO_RANDOMIZE as u64;
-        self.perform(id, Sysno::personality, &[persona])
+    pub(super) fn set_personality(&mut self, id: Id) -> HandlerResult {
+        let persona = self.tracee_and_arguments(id).1[0] | libc::ADDR_NO_RANDOMIZE as u64;
+        self.execute_call(id, Sysno::personality, &[persona])
             .map(Outcome::returning)
     }
 
@@ -111,15 +111,15 @@ impl Guest {
                 format!("{uptime:.2} 0.00\n")
             }
             "/proc/meminfo" => {
-                let (total, free) = (MEMORY / 1024, FREE_MEMORY / 1024);
+                let (total, free) = (TOTAL_MEMORY_BYTES / 1024, FREE_MEMORY_BYTES / 1024);
                 format!(
                     "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n\
                      Buffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"
                 )
             }
             "/proc/sys/kernel/random/uuid" => {
-                let mut digits = |count: u32| self.entropy.next_u64() >> (64 - 4 * count);
-                let [a, b, c, d, e] = [8, 4, 3, 3, 12].map(&mut digits);
+                let mut random_hex_digits = |count: u32| self.entropy_rng.next_u64() >> (64 - 4 * count);
+                let [a, b, c, d, e] = [8, 4, 3, 3, 12].map(&mut random_hex_digits);
                 format!("{a:08x}-{b:04x}-4{c:03x}-8{d:03x}-{e:012x}\n")
             }
             _ => return None,
@@ -129,5 +129,5 @@ impl Guest {
 
 /// Returns whether a guest must not open `path`.
 pub(super) fn is_hidden(path: &str) -> bool {
-    HIDDEN.iter().any(|prefix| path.starts_with(prefix))
+    HIDDEN_PATH_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }

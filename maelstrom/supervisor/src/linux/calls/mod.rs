@@ -15,10 +15,10 @@ pub mod timers;
 
 use syscalls::Sysno::{self, *};
 
-use super::arch::{self, FSTATAT, OldCall};
+use super::arch::{self, FSTATAT, LegacyCall};
 use super::guest::Guest;
-use super::thread::{Abort, Handled, Id, Outcome, Resume};
-use super::unsupported;
+use super::thread::{Abort, HandlerResult, Id, Outcome, Resume};
+use super::unsupported_error;
 
 /// The first system call that Linux 5.1 added. This and all later calls have the same number on every architecture.
 const FIRST_UNIFIED_CALL: Sysno = pidfd_send_signal;
@@ -28,62 +28,62 @@ impl Guest {
     // Deny unreachable patterns. If this architecture lacks one of the calls below, its name becomes a catch-all
     // binding.
     #[deny(unreachable_patterns)]
-    pub(super) fn handle_call(&mut self, id: Id) -> Handled {
+    pub(super) fn handle_call(&mut self, id: Id) -> HandlerResult {
         let registers = self.thread(id).registers;
         let Some(call) = registers.call() else {
-            return self.refuse("a call with an unknown number");
+            return self.refuse_call("a call with an unknown number");
         };
         if matches!(call, futex | nanosleep) {
             self.install_fast_path(id)?;
         }
         let [first, second, ..] = registers.arguments();
         match call {
-            futex => self.futex(id),
+            futex => self.handle_futex(id),
             sched_yield => self.yield_now(id, Resume::Return(0)),
 
-            read | readv | recvfrom | recvmsg | recvmmsg | accept | accept4 => self.read(id, call),
-            write | writev | sendto | sendmsg | sendmmsg => self.write(id, call),
+            read | readv | recvfrom | recvmsg | recvmmsg | accept | accept4 => self.handle_read(id, call),
+            write | writev | sendto | sendmsg | sendmmsg => self.handle_write(id, call),
             pipe2 => self.create_pipe(id),
             flock => self.lock_file(id, call),
             fcntl => match second as i32 {
                 libc::F_SETLKW | libc::F_OFD_SETLKW => self.lock_file(id, call),
-                libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => self.pipe_size(id),
-                libc::F_SETFL => self.set_flags(id),
+                libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => self.handle_pipe_size(id),
+                libc::F_SETFL => self.set_status_flags(id),
                 _ => Ok(Outcome::PROCEED),
             },
-            ioctl if second as u32 == libc::FIONREAD as u32 => self.count_unread(id),
+            ioctl if second as u32 == libc::FIONREAD as u32 => self.handle_fionread(id),
             // The only other traced request is FIONBIO.
-            ioctl => self.set_flags(id),
+            ioctl => self.set_status_flags(id),
 
-            bind => self.bind(id),
-            connect => self.connect(id),
-            getsockname => self.socket_name(id),
+            bind => self.handle_bind(id),
+            connect => self.handle_connect(id),
+            getsockname => self.handle_getsockname(id),
             listen => {
                 self.has_listened = true;
                 Ok(Outcome::PROCEED)
             }
 
-            epoll_pwait | epoll_pwait2 => self.epoll(id, call),
-            ppoll => self.poll(id, call),
-            pselect6 => self.select(id, call),
+            epoll_pwait | epoll_pwait2 => self.handle_epoll(id, call),
+            ppoll => self.handle_poll(id, call),
+            pselect6 => self.handle_select(id, call),
 
             clock_gettime | gettimeofday => self.read_clock(id, call),
-            nanosleep | clock_nanosleep => self.sleep(id, call),
-            setitimer | getitimer => self.interval_timer(id, call),
+            nanosleep | clock_nanosleep => self.handle_sleep(id, call),
+            setitimer | getitimer => self.handle_interval_timer(id, call),
             timer_create => self.create_posix_timer(id),
             timer_settime | timer_gettime | timer_getoverrun | timer_delete => {
-                self.posix_timer(id, call)
+                self.handle_posix_timer(id, call)
             }
-            timerfd_create | timerfd_settime | timerfd_gettime => self.timer_file(id, call),
+            timerfd_create | timerfd_settime | timerfd_gettime => self.handle_timerfd(id, call),
 
             clone => self.clone_thread(id),
-            execve | execveat => self.execute(id, call),
+            execve | execveat => self.handle_execve(id, call),
             exit => self.exit_thread(id),
             wait4 | waitid => self.wait_for_child(id, call),
             getpid | gettid | getppid | set_tid_address | getpgid | setpgid | getsid | setsid => {
-                self.identity(id, call)
+                self.handle_id_call(id, call)
             }
-            prlimit64 => self.resource_limit(id),
+            prlimit64 => self.handle_prlimit(id),
             personality => self.set_personality(id),
 
             kill | tkill | tgkill | rt_sigqueueinfo | rt_tgsigqueueinfo => {
@@ -91,25 +91,25 @@ impl Guest {
             }
             rt_sigsuspend | rt_sigtimedwait => self.await_signal(id, call),
 
-            openat => self.open(id),
-            fstat | FSTATAT | statx => self.stat(id, call),
+            openat => self.handle_open(id),
+            fstat | FSTATAT | statx => self.handle_stat(id, call),
             getdents64 => self.list_directory(id),
-            getcwd | readlinkat => self.get_path(id, call),
+            getcwd | readlinkat => self.handle_path_query(id, call),
             utimensat => self.set_times(id),
-            pwrite64 | pwritev | ftruncate | fallocate => self.change_file(id, first),
+            pwrite64 | pwritev | ftruncate | fallocate => self.handle_file_change(id, first),
             sendfile => self.send_file(id),
             mkdirat | mknodat | linkat | symlinkat | renameat | renameat2 | unlinkat | truncate => {
-                self.change_path(id, call)
+                self.handle_path_change(id, call)
             }
-            _ if !paths::path_indices(call).is_empty() => self.use_path(id, call),
+            _ if !paths::path_indices(call).is_empty() => self.translate_and_forward(id, call),
             // Skip syncing to disk. The page cache survives when a guest is killed, so these calls would only cost
             // time.
             fsync | fdatasync | sync | syncfs | sync_file_range => Ok(Outcome::returning(0)),
 
-            mmap => self.map_code(id),
+            mmap => self.handle_executable_mmap(id),
             getrandom => self.get_random(id),
             sched_getaffinity | sched_getparam | getcpu | getpriority | sysinfo | getrusage
-            | times => self.describe_machine(id, call),
+            | times => self.handle_machine_query(id, call),
             // Ignore these calls, because the supervisor does the scheduling. The only traced `prctl` is
             // PR_SET_DUMPABLE, which would lock the supervisor out of the process.
             sched_setaffinity | sched_setscheduler | sched_getscheduler | sched_setparam
@@ -122,24 +122,24 @@ impl Guest {
             // them.
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
-            | process_vm_writev | vmsplice | move_pages | migrate_pages => self.refuse(call.name()),
-            _ if call.id() >= FIRST_UNIFIED_CALL.id() => self.refuse(call.name()),
+            | process_vm_writev | vmsplice | move_pages | migrate_pages => self.refuse_call(call.name()),
+            _ if call.id() >= FIRST_UNIFIED_CALL.id() => self.refuse_call(call.name()),
 
-            ptrace => Err(unsupported("a debugger (the system call ptrace)").into()),
-            _ => match arch::old_call(call) {
-                Some(OldCall::Alarm) => self.alarm(id),
-                Some(OldCall::Poll) => self.poll(id, call),
-                Some(OldCall::Select) => self.select(id, call),
-                Some(OldCall::Time) => self.read_clock(id, call),
-                _ => Err(unsupported(format!("the system call {}", call.name())).into()),
+            ptrace => Err(unsupported_error("a debugger (the system call ptrace)").into()),
+            _ => match arch::legacy_call(call) {
+                Some(LegacyCall::Alarm) => self.handle_alarm_call(id),
+                Some(LegacyCall::Poll) => self.handle_poll(id, call),
+                Some(LegacyCall::Select) => self.handle_select(id, call),
+                Some(LegacyCall::Time) => self.read_clock(id, call),
+                _ => Err(unsupported_error(format!("the system call {}", call.name())).into()),
             },
         }
     }
 
     /// Fails a call with `ENOSYS`, as if the kernel did not implement it, and records its name. Most programs have a
     /// fallback, but some do not.
-    fn refuse(&mut self, name: &'static str) -> Handled {
-        self.refused.insert(name);
+    fn refuse_call(&mut self, name: &'static str) -> HandlerResult {
+        self.refused_calls.insert(name);
         Err(Abort::Errno(libc::ENOSYS))
     }
 }

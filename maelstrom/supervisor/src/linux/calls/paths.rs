@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use syscalls::Sysno;
 
-use crate::platform::arch::{self, FSTATAT, OldCall, SHARED_ADDRESS};
-use crate::platform::clock::SCRATCH;
+use crate::platform::arch::{self, FSTATAT, LegacyCall, SHARED_ADDRESS};
+use crate::platform::clock::SCRATCH_OFFSET;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, Handled, Id, Outcome};
+use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 
 /// The maximum path length in bytes, including the null terminator.
 const PATH_MAX: usize = libc::PATH_MAX as usize;
@@ -32,9 +32,9 @@ pub(super) fn path_indices(call: Sysno) -> &'static [usize] {
         | utimensat => &[1],
         linkat | renameat | renameat2 => &[1, 3],
         symlinkat => &[0, 2],
-        _ => match arch::old_call(call) {
-            Some(OldCall::SetTimes(0)) => &[0],
-            Some(OldCall::SetTimes(_)) => &[1],
+        _ => match arch::legacy_call(call) {
+            Some(LegacyCall::SetTimes(0)) => &[0],
+            Some(LegacyCall::SetTimes(_)) => &[1],
             _ => &[],
         },
     }
@@ -58,7 +58,7 @@ impl PathCall {
 
     /// Resolves the path argument at `index` to a path that the supervisor itself can open. A relative path is resolved
     /// against the directory descriptor in the preceding argument, or else against the guest's working directory.
-    pub fn locate(&self, index: usize) -> Option<PathBuf> {
+    pub fn resolve_path(&self, index: usize) -> Option<PathBuf> {
         let (path, Tracee(id)) = (self.path(index)?, self.tracee);
         // Skip these paths, because they would refer to the supervisor's own descriptors.
         if [
@@ -73,8 +73,8 @@ impl PathCall {
         {
             return None;
         }
-        let directory = match index.checked_sub(1).map(|it| self.arguments[it] as i32) {
-            Some(number @ 0..) => format!("/proc/{id}/fd/{number}"),
+        let directory = match index.checked_sub(1).map(|previous| self.arguments[previous] as i32) {
+            Some(fd @ 0..) => format!("/proc/{id}/fd/{fd}"),
             _ => format!("/proc/{id}/cwd"),
         };
         Some(Path::new(&directory).join(path))
@@ -83,9 +83,9 @@ impl PathCall {
 
 impl Guest {
     /// Translates the paths of the call that a thread is entering.
-    pub(in crate::platform) fn translate(&self, id: Id, call: Sysno) -> io::Result<PathCall> {
-        let (tracee, arguments) = self.call_of(id);
-        let mut translated = PathCall {
+    pub(in crate::platform) fn translate_paths(&self, id: Id, call: Sysno) -> io::Result<PathCall> {
+        let (tracee, arguments) = self.tracee_and_arguments(id);
+        let mut translated_call = PathCall {
             tracee,
             arguments,
             paths: Default::default(),
@@ -97,22 +97,22 @@ impl Guest {
                 .as_ref()
                 .filter(|_| creates_temporary_file(call, arguments))
             {
-                self.shared.mounts.borrow_mut().divert(path);
+                self.shared.mounts.borrow_mut().redirect_temporary_file(path);
             }
-            let real = path.as_deref().and_then(|path| self.real_path(path));
-            if let Some(real) = &real {
-                translated.arguments[index] = self.pass_path(slot, real)?;
-                translated.is_changed = true;
+            let real_path = path.as_deref().and_then(|path| self.real_path(path));
+            if let Some(real_path) = &real_path {
+                translated_call.arguments[index] = self.copy_path_to_scratch(slot, real_path)?;
+                translated_call.is_changed = true;
             }
-            translated.paths[index] = real.or(path);
+            translated_call.paths[index] = real_path.or(path);
         }
-        Ok(translated)
+        Ok(translated_call)
     }
 
     /// Returns the real path for a guest's `path`, or `None` if the path needs no translation.
     pub(super) fn real_path(&self, path: &Path) -> Option<PathBuf> {
-        let mounted = self.shared.mounts.borrow().real_path(path);
-        mounted.or_else(|| self.with_real_ids(path.to_str()?))
+        let mounted_path = self.shared.mounts.borrow().real_path(path);
+        mounted_path.or_else(|| self.with_real_ids(path.to_str()?))
     }
 
     /// Translates the virtual IDs in a path under `/proc`. Returns `None` if there are none.
@@ -128,72 +128,72 @@ impl Guest {
                 )
             })
             .collect();
-        let real = format!("/proc/{}", components.join("/"));
-        (real != path).then(|| real.into())
+        let real_path = format!("/proc/{}", components.join("/"));
+        (real_path != path).then(|| real_path.into())
     }
 
     /// Copies a path into the scratch space, and returns its address in the guest.
-    pub(super) fn pass_path(&self, slot: usize, path: &Path) -> io::Result<u64> {
-        self.pass_bytes(slot, &[path.as_os_str().as_bytes(), b"\0"].concat())
+    pub(super) fn copy_path_to_scratch(&self, slot: usize, path: &Path) -> io::Result<u64> {
+        self.copy_to_scratch(slot, &[path.as_os_str().as_bytes(), b"\0"].concat())
     }
 
     /// Copies an argument into the scratch space, and returns its address in the guest.
-    pub(super) fn pass_bytes(&self, slot: usize, bytes: &[u8]) -> io::Result<u64> {
-        let offset = SCRATCH + slot * PATH_MAX;
+    pub(super) fn copy_to_scratch(&self, slot: usize, bytes: &[u8]) -> io::Result<u64> {
+        let offset = SCRATCH_OFFSET + slot * PATH_MAX;
         self.clock.memory.write(offset, bytes)?;
         Ok(SHARED_ADDRESS + offset as u64)
     }
 
     /// Forwards a translated call to the kernel. This is for calls whose result the supervisor does not need.
-    pub(super) fn forward(&mut self, id: Id, call: Sysno, translated: &PathCall) -> Handled {
-        if !translated.is_changed {
+    pub(super) fn forward_call(&mut self, id: Id, call: Sysno, translated_call: &PathCall) -> HandlerResult {
+        if !translated_call.is_changed {
             return Ok(Outcome::PROCEED);
         }
-        self.perform(id, call, &translated.arguments)
+        self.execute_call(id, call, &translated_call.arguments)
             .map(Outcome::returning)
     }
 
     /// Handles a call that only needs its paths translated.
-    pub(super) fn use_path(&mut self, id: Id, call: Sysno) -> Handled {
-        let translated = self.translate(id, call)?;
-        self.forward(id, call, &translated)
+    pub(super) fn translate_and_forward(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let translated_call = self.translate_paths(id, call)?;
+        self.forward_call(id, call, &translated_call)
     }
 
     /// Handles `truncate` and the calls that add or remove a directory entry.
-    pub(super) fn change_path(&mut self, id: Id, call: Sysno) -> Handled {
-        let translated = self.translate(id, call)?;
-        let result = self.perform(id, call, &translated.arguments)?;
+    pub(super) fn handle_path_change(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let translated_call = self.translate_paths(id, call)?;
+        let result = self.execute_call(id, call, &translated_call.arguments)?;
         let indices = match call {
             // The first path is only the target of the link.
             Sysno::linkat | Sysno::symlinkat => &path_indices(call)[1..],
             _ => path_indices(call),
         };
         let (mut mounts, now) = (self.shared.mounts.borrow_mut(), self.clock.wall());
-        for path in indices.iter().filter_map(|index| translated.locate(*index)) {
+        for path in indices.iter().filter_map(|index| translated_call.resolve_path(*index)) {
             match call {
                 _ if result != 0 => {}
                 Sysno::mkdirat | Sysno::mknodat | Sysno::symlinkat => {
-                    self.has_created_real_files |= !mounts.note_creation(&path, now);
+                    self.has_created_real_files |= !mounts.record_creation(&path, now);
                 }
-                Sysno::truncate => mounts.note_write(Inode::from(&path.metadata()?), now),
-                _ => drop(mounts.note_entry(&path, now)),
+                Sysno::truncate => mounts.record_write(Inode::from(&path.metadata()?), now),
+                _ => drop(mounts.record_entry_change(&path, now)),
             }
         }
         Ok(Outcome::returning(result))
     }
 
     /// Handles `getcwd` and `readlinkat`.
-    pub(super) fn get_path(&mut self, id: Id, call: Sysno) -> Handled {
+    pub(super) fn handle_path_query(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let PathCall {
             tracee,
             mut arguments,
             ..
-        } = self.translate(id, call)?;
+        } = self.translate_paths(id, call)?;
         let index = if call == Sysno::getcwd { 0 } else { 2 };
         let (buffer, capacity) = (arguments[index], arguments[index + 1] as usize);
-        let scratch = self.pass_bytes(RESULT_SLOT, &[])?;
+        let scratch = self.copy_to_scratch(RESULT_SLOT, &[])?;
         (arguments[index], arguments[index + 1]) = (scratch, PATH_MAX as u64);
-        let result = self.perform(id, call, &arguments)?;
+        let result = self.execute_call(id, call, &arguments)?;
         let Ok(length) = usize::try_from(result) else {
             return Ok(Outcome::returning(result));
         };
@@ -201,9 +201,9 @@ impl Guest {
         let mut bytes = vec![0; length];
         tracee.read(scratch, &mut bytes)?;
         bytes.pop_if(|last| *last == 0);
-        let real = PathBuf::from(OsString::from_vec(bytes));
-        let guest_view = self.shared.mounts.borrow().guest_path(&real);
-        let mut bytes = guest_view.unwrap_or(real).into_os_string().into_vec();
+        let real_path = PathBuf::from(OsString::from_vec(bytes));
+        let guest_path = self.shared.mounts.borrow().guest_path(&real_path);
+        let mut bytes = guest_path.unwrap_or(real_path).into_os_string().into_vec();
         if call == Sysno::getcwd {
             bytes.push(0);
             if bytes.len() > capacity {

@@ -11,12 +11,12 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::pipe;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, Event, FifoEnd, Handled, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, FifoEnd, HandlerResult, Id, Outcome, Resume, Wait};
 
 impl Guest {
-    pub(super) fn create_pipe(&mut self, id: Id) -> Handled {
-        let (tracee, arguments) = self.call_of(id);
-        let result = self.perform(id, Sysno::pipe2, &arguments)?;
+    pub(super) fn create_pipe(&mut self, id: Id) -> HandlerResult {
+        let (tracee, arguments) = self.tracee_and_arguments(id);
+        let result = self.execute_call(id, Sysno::pipe2, &arguments)?;
         if result == 0 {
             let end = self.descriptor(id, tracee.read_i32(arguments[0])? as u64)?;
             pipe::shrink(end.as_fd());
@@ -25,12 +25,12 @@ impl Guest {
     }
 
     /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. Growing a pipe fails, as it does for a user over the pipe quota.
-    pub(super) fn pipe_size(&mut self, id: Id) -> Handled {
-        let (_, [number, command, size, ..]) = self.call_of(id);
+    pub(super) fn handle_pipe_size(&mut self, id: Id) -> HandlerResult {
+        let (_, [fd, command, size, ..]) = self.tracee_and_arguments(id);
         if command as i32 == libc::F_SETPIPE_SZ && size as u32 as usize > pipe::capacity() {
             return Err(Abort::Errno(libc::EPERM));
         }
-        let file = self.descriptor(id, number)?;
+        let file = self.descriptor(id, fd)?;
         Ok(match self.streams.output_of(&file) {
             Some(_) => Outcome::returning(pipe::capacity() as i64),
             None => Outcome::PROCEED,
@@ -39,8 +39,8 @@ impl Guest {
 
     /// Handles `F_SETFL` and `FIONBIO`. Standard output and standard error always stay in blocking mode. Writes to them
     /// never block in virtual time, and `EAGAIN` would reveal the capacity of the pipe.
-    pub(super) fn set_flags(&mut self, id: Id) -> Handled {
-        let file = self.descriptor(id, self.call_of(id).1[0])?;
+    pub(super) fn set_status_flags(&mut self, id: Id) -> HandlerResult {
+        let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         Ok(match self.streams.output_of(&file) {
             Some(_) => Outcome::returning(0),
             None => Outcome::PROCEED,
@@ -55,16 +55,16 @@ impl Guest {
         call: &PathCall,
         path: &Path,
         inode: Inode,
-    ) -> Handled {
+    ) -> HandlerResult {
         if let Some(_both_ends) = self.thread(id).fifo.take() {
             return self
-                .perform(id, Sysno::openat, &call.arguments)
+                .execute_call(id, Sysno::openat, &call.arguments)
                 .map(Outcome::returning);
         }
         let flags = call.arguments[2] as i32;
         let access = flags & libc::O_ACCMODE;
         if flags & (libc::O_NONBLOCK | libc::O_PATH) != 0 || access == libc::O_RDWR {
-            return self.forward(id, Sysno::openat, call);
+            return self.forward_call(id, Sysno::openat, call);
         }
 
         let end = FifoEnd {
@@ -81,20 +81,20 @@ impl Guest {
             pipe::shrink(both_ends.as_fd());
             peer.fifo = Some(Descriptor::new(both_ends.into())?);
             peer.wake();
-        } else if !self.has_open(inode) {
+        } else if !self.has_file_open(inode) {
             let wait = Wait::new(Event::FifoPeer(end), Resume::Retry);
-            return self.block(id, wait.on_signal(Some(Resume::Interrupt)));
+            return self.block_thread(id, wait.on_signal(Some(Resume::Interrupt)));
         }
-        self.forward(id, Sysno::openat, call)
+        self.forward_call(id, Sysno::openat, call)
     }
 
     /// Returns whether any of the guest's processes has `file` open.
-    fn has_open(&self, file: Inode) -> bool {
+    fn has_file_open(&self, file: Inode) -> bool {
         self.processes
             .values()
             .flat_map(|process| std::fs::read_dir(format!("/proc/{}/fd", process.leader.0)))
             .flatten()
             .flat_map(|entry| entry?.path().metadata())
-            .any(|open| Inode::from(&open) == file)
+            .any(|metadata| Inode::from(&metadata) == file)
     }
 }

@@ -3,25 +3,25 @@
 use syscalls::Sysno;
 
 use crate::platform::guest::Guest;
-use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
 
 impl Guest {
     /// Handles the calls that get or set thread, process, group and session IDs. Process groups exist only in the
     /// supervisor.
-    pub(super) fn identity(&mut self, id: Id, call: Sysno) -> Handled {
-        let (_, [first, second, ..]) = self.call_of(id);
+    pub(super) fn handle_id_call(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (_, [first, second, ..]) = self.tracee_and_arguments(id);
         let caller_process = self.thread(id).process;
         let id_or_default = |argument: u64, default| match argument as Id {
             0 => default,
             id => id,
         };
-        let subject = match call {
+        let target_process = match call {
             Sysno::getpgid | Sysno::setpgid => id_or_default(first, caller_process),
             _ => caller_process,
         };
         let process = self
             .processes
-            .get_mut(&subject)
+            .get_mut(&target_process)
             .ok_or(Abort::Errno(libc::ESRCH))?;
         Ok(Outcome::returning(match call {
             Sysno::getpid => caller_process,
@@ -29,7 +29,7 @@ impl Guest {
             Sysno::getpgid => process.group,
             Sysno::getsid => self.first_process,
             Sysno::setpgid => {
-                process.group = id_or_default(second, subject);
+                process.group = id_or_default(second, target_process);
                 0
             }
             Sysno::setsid => {
@@ -37,7 +37,7 @@ impl Guest {
                 caller_process
             }
             Sysno::set_tid_address => {
-                self.perform(id, call, &[first])?;
+                self.execute_call(id, call, &[first])?;
                 self.thread(id).exit_futex = first;
                 id
             }
@@ -46,14 +46,14 @@ impl Guest {
     }
 
     /// Handles a `prlimit64` call with a nonzero process ID.
-    pub(super) fn resource_limit(&mut self, id: Id) -> Handled {
-        let (_, [target, resource, new, old, ..]) = self.call_of(id);
+    pub(super) fn handle_prlimit(&mut self, id: Id) -> HandlerResult {
+        let (_, [target, resource, new, old, ..]) = self.tracee_and_arguments(id);
         let thread = self
             .threads
             .get(&(target as Id))
             .ok_or(Abort::Errno(libc::ESRCH))?;
         let real_id = thread.tracee.0 as u64;
-        self.perform(id, Sysno::prlimit64, &[real_id, resource, new, old])
+        self.execute_call(id, Sysno::prlimit64, &[real_id, resource, new, old])
             .map(Outcome::returning)
     }
 
@@ -73,8 +73,8 @@ impl Guest {
     }
 
     /// Handles `wait4` and `waitid`.
-    pub(super) fn wait_for_child(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, [a, b, c, d, e, _]) = self.call_of(id);
+    pub(super) fn wait_for_child(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, [a, b, c, d, e, _]) = self.tracee_and_arguments(id);
         let (options, usage) = if call == Sysno::wait4 { (c, d) } else { (d, e) };
         let selector = match (call, a as u32) {
             (Sysno::wait4, _) => a as i32,
@@ -95,7 +95,7 @@ impl Guest {
         let Some(child) = exited_child else {
             if options as i32 & libc::WNOHANG == 0 {
                 let wait = Wait::new(Event::ChildExit, Resume::Retry);
-                return self.block(id, wait.on_signal(Some(Resume::Interrupt)));
+                return self.block_thread(id, wait.on_signal(Some(Resume::Interrupt)));
             }
             if call == Sysno::waitid {
                 tracee.write_words(c, [0; 4])?;
@@ -105,10 +105,10 @@ impl Guest {
 
         let real_id = self.processes[&child].leader.0 as u64;
         let result = if call == Sysno::wait4 {
-            let result = self.perform(id, call, &[real_id, b, options, 0])?;
+            let result = self.execute_call(id, call, &[real_id, b, options, 0])?;
             if result > 0 { child.into() } else { result }
         } else {
-            let result = self.perform(id, call, &[libc::P_PID.into(), real_id, c, options, 0])?;
+            let result = self.execute_call(id, call, &[libc::P_PID.into(), real_id, c, options, 0])?;
             if result == 0 && c != 0 {
                 self.virtualize_stored_info(id, c)?;
             }

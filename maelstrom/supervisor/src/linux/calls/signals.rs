@@ -6,18 +6,18 @@ use std::io;
 use syscalls::Sysno;
 
 use super::time::read_timespec;
-use crate::platform::guest::{FIRST_IDS, Guest, OUTSIDE};
-use crate::platform::kernel::tracee::{SIGNAL_CODE, SIGNAL_SENDER, SignalInfo, Tracee};
-use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Pending, Resume, Thread, Wait};
-use crate::platform::unsupported;
+use crate::platform::guest::{FIRST_ID_RANGE, Guest, EXTERNAL_PARENT_ID};
+use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo, Tracee};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, Thread, Wait};
+use crate::platform::unsupported_error;
 
 const IGNORED_BY_DEFAULT: u64 =
-    bit(libc::SIGCHLD) | bit(libc::SIGCONT) | bit(libc::SIGURG) | bit(libc::SIGWINCH);
+    signal_bit(libc::SIGCHLD) | signal_bit(libc::SIGCONT) | signal_bit(libc::SIGURG) | signal_bit(libc::SIGWINCH);
 
 /// The indices of `si_utime` and `si_stime` in a [`SignalInfo`].
-const CPU_TIMES: std::ops::Range<usize> = 8..12;
+const CPU_TIME_INDICES: std::ops::Range<usize> = 8..12;
 
-const fn bit(signal: i32) -> u64 {
+const fn signal_bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 
@@ -36,23 +36,23 @@ fn read_info(tracee: Tracee, address: u64) -> io::Result<SignalInfo> {
 }
 
 /// The signal state of a thread, as masks.
-struct Masks {
+struct SignalMasks {
     pending: u64,
     blocked: u64,
     ignored: u64,
 }
 
-impl Masks {
-    fn of(Tracee(id): Tracee) -> Option<Masks> {
+impl SignalMasks {
+    fn read(Tracee(id): Tracee) -> Option<SignalMasks> {
         let status = std::fs::read(format!("/proc/{id}/status")).ok()?;
         let status = String::from_utf8_lossy(&status);
         let mask = |name: &str| {
             let digits = status.lines().find_map(|line| line.strip_prefix(name))?;
             u64::from_str_radix(digits.trim(), 16).ok()
         };
-        Some(Masks {
+        Some(SignalMasks {
             // Ignore `SIGSTOP`. Only the watchdog sends it, and one that arrives late must not wake a blocked thread.
-            pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !bit(libc::SIGSTOP),
+            pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !signal_bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
             ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
         })
@@ -61,23 +61,23 @@ impl Masks {
 
 impl Thread {
     /// Checks whether a pending signal interrupts the thread's wait. If so, returns how to resume the thread.
-    pub(in crate::platform) fn interruption(&mut self) -> Option<Resume> {
-        if self.signals != Pending::Possible {
+    pub(in crate::platform) fn check_signal_interruption(&mut self) -> Option<Resume> {
+        if self.pending_signals != PendingSignals::Possible {
             return None;
         }
         let wait = self.wait()?;
-        let masks = Masks::of(self.tracee)?;
-        if matches!(wait.event, Event::Signals(awaited) if masks.pending & awaited != 0) {
+        let masks = SignalMasks::read(self.tracee)?;
+        if matches!(wait.event, Event::Signals(awaited_signals) if masks.pending & awaited_signals != 0) {
             return Some(wait.on_event);
         }
         let blocked = wait.signal_mask.unwrap_or(masks.blocked);
         if masks.pending & !blocked & !masks.ignored != 0 {
             return wait.on_signal;
         }
-        self.signals = if masks.pending == 0 {
-            Pending::None
+        self.pending_signals = if masks.pending == 0 {
+            PendingSignals::None
         } else {
-            Pending::Blocked
+            PendingSignals::Blocked
         };
         None
     }
@@ -85,20 +85,20 @@ impl Thread {
 
 impl Guest {
     /// Records that a signal was sent to a process.
-    pub(in crate::platform) fn note_signal(&mut self, process: Id) {
+    pub(in crate::platform) fn record_signal(&mut self, process: Id) {
         if let Some(process) = self.processes.get_mut(&process) {
             process.has_new_signal = true;
         }
         for thread in self.threads.values_mut() {
             if thread.process == process {
-                thread.signals = Pending::Possible;
+                thread.pending_signals = PendingSignals::Possible;
             }
         }
     }
 
     /// Handles the calls that send a signal. A guest can signal only its own processes.
-    pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, arguments) = self.call_of(id);
+    pub(super) fn send_signal(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, arguments) = self.tracee_and_arguments(id);
         // These two calls take the process ID before the thread ID.
         let target_index = usize::from(matches!(call, Sysno::tgkill | Sysno::rt_tgsigqueueinfo));
         let (target, signal) = (
@@ -113,14 +113,14 @@ impl Guest {
             // Keep the payload only if user processes may send its `si_code`. The other codes are reserved for the
             // kernel.
             payload =
-                Some(info).filter(|_| info[SIGNAL_CODE] < 0 && info[SIGNAL_CODE] != libc::SI_TKILL);
+                Some(info).filter(|_| info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL);
         }
-        if (target, signal) == (OUTSIDE, 0) {
+        if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
             return Ok(Outcome::returning(0));
         }
         match signal {
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU => {
-                return Err(unsupported(format!("job control (signal {signal})")).into());
+                return Err(unsupported_error(format!("job control (signal {signal})")).into());
             }
             0..=64 => {}
             _ => return Err(Abort::Errno(libc::EINVAL)),
@@ -134,7 +134,7 @@ impl Guest {
         if receivers.is_empty() {
             // Return `EPERM` for a real ID. That process may exist, and `ESRCH` would make programs
             // delete its lock files.
-            let is_real = (1..FIRST_IDS.start).contains(&target);
+            let is_real = (1..FIRST_ID_RANGE.start).contains(&target);
             return Err(Abort::Errno(if is_real {
                 libc::EPERM
             } else {
@@ -150,20 +150,20 @@ impl Guest {
                 continue;
             };
             if signal == libc::SIGKILL {
-                self.end_process(process);
+                self.terminate_process(process);
             } else if is_for_process {
                 match payload {
                     Some(info) => leader.queue_signal(None, info)?,
                     None => leader.signal_process(signal)?,
                 }
-                self.note_signal(process);
+                self.record_signal(process);
             } else {
                 let thread = self.thread(target);
                 match payload {
                     Some(info) => leader.queue_signal(Some(thread.tracee), info)?,
                     None => thread.tracee.signal(signal)?,
                 }
-                thread.signals = Pending::Possible;
+                thread.pending_signals = PendingSignals::Possible;
             }
         }
         Ok(if self.threads.contains_key(&id) {
@@ -174,22 +174,22 @@ impl Guest {
     }
 
     /// Handles `rt_sigsuspend` and `rt_sigtimedwait`.
-    pub(super) fn await_signal(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, [set, info, timeout, size, ..]) = self.call_of(id);
+    pub(super) fn await_signal(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, [set, info, timeout, size, ..]) = self.tracee_and_arguments(id);
         if call == Sysno::rt_sigsuspend {
             let mask = read_mask(tracee, set)?;
-            self.thread(id).signals = Pending::Possible;
+            self.thread(id).pending_signals = PendingSignals::Possible;
             let wait = Wait::new(Event::Never, Resume::Proceed).with_signal_mask(mask);
-            return self.block(id, wait);
+            return self.block_thread(id, wait);
         }
-        let awaited = read_mask(tracee, set)?.ok_or(Abort::Errno(libc::EFAULT))?;
-        if Masks::of(tracee).is_none_or(|masks| masks.pending & awaited == 0) {
+        let awaited_signals = read_mask(tracee, set)?.ok_or(Abort::Errno(libc::EFAULT))?;
+        if SignalMasks::read(tracee).is_none_or(|masks| masks.pending & awaited_signals == 0) {
             let deadline = read_timespec(tracee, timeout)?.map(|length| self.clock.after(length));
-            let wait = Wait::new(Event::Signals(awaited), Resume::Retry)
+            let wait = Wait::new(Event::Signals(awaited_signals), Resume::Retry)
                 .until(deadline, Resume::error(libc::EAGAIN));
-            return self.block(id, wait);
+            return self.block_thread(id, wait);
         }
-        let result = self.perform(id, call, &[set, info, timeout, size])?;
+        let result = self.execute_call(id, call, &[set, info, timeout, size])?;
         if result > 0 && info != 0 {
             self.virtualize_stored_info(id, info)?;
         }
@@ -204,7 +204,7 @@ impl Guest {
     ) -> Result<i32, Abort> {
         let tracee = self.thread(id).tracee;
         let info = tracee.signal_info()?;
-        if signal == libc::SIGSEGV && info[SIGNAL_CODE] == libc::SI_KERNEL {
+        if signal == libc::SIGSEGV && info[SIGNAL_CODE_INDEX] == libc::SI_KERNEL {
             let registers = tracee.registers()?;
             let mut code = [0; 4];
             if tracee
@@ -218,29 +218,29 @@ impl Guest {
                 }
             }
         }
-        tracee.set_signal_info(self.virtualize(id, info))?;
+        tracee.set_signal_info(self.virtualize_signal_info(id, info))?;
         Ok(signal)
     }
 
     /// Replaces real IDs and times in a `siginfo_t` in the guest's memory.
     pub(super) fn virtualize_stored_info(&self, id: Id, address: u64) -> io::Result<()> {
         let tracee = self.threads[&id].tracee;
-        let info = self.virtualize(id, read_info(tracee, address)?);
+        let info = self.virtualize_signal_info(id, read_info(tracee, address)?);
         tracee.write(address, info.map(i32::to_ne_bytes).as_flattened())
     }
 
-    fn virtualize(&self, id: Id, mut info: SignalInfo) -> SignalInfo {
-        if matches!(info[SIGNAL_CODE], libc::SI_USER | libc::SI_TKILL) {
+    fn virtualize_signal_info(&self, id: Id, mut info: SignalInfo) -> SignalInfo {
+        if matches!(info[SIGNAL_CODE_INDEX], libc::SI_USER | libc::SI_TKILL) {
             // The supervisor is the real sender. Report the receiving process as the sender instead, because runtimes
             // check that a signal came from their own process.
-            info[SIGNAL_SENDER] = self.threads[&id].process;
+            info[SIGNAL_SENDER_INDEX] = self.threads[&id].process;
         } else if info[0] == libc::SIGCHLD {
             let child = self
                 .processes
                 .iter()
-                .find(|(_, process)| process.leader.0 == info[SIGNAL_SENDER]);
-            info[SIGNAL_SENDER] = child.map_or(0, |(id, _)| *id);
-            info[CPU_TIMES].fill(0);
+                .find(|(_, process)| process.leader.0 == info[SIGNAL_SENDER_INDEX]);
+            info[SIGNAL_SENDER_INDEX] = child.map_or(0, |(id, _)| *id);
+            info[CPU_TIME_INDICES].fill(0);
         }
         info
     }

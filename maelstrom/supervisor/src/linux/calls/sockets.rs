@@ -11,11 +11,11 @@ use crate::platform::descriptor::Descriptor;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::socket;
 use crate::platform::mounts::Inode;
-use crate::platform::thread::{Abort, Handled, Id, Outcome};
-use crate::platform::unsupported;
+use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
+use crate::platform::unsupported_error;
 
 /// The offset of the port or path in a socket address, directly after the address family.
-const AFTER_FAMILY: usize = size_of::<libc::sa_family_t>();
+const ADDRESS_DATA_OFFSET: usize = size_of::<libc::sa_family_t>();
 
 /// The first port in Linux's ephemeral range.
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
@@ -23,37 +23,37 @@ const FIRST_EPHEMERAL_PORT: u16 = 32768;
 impl Guest {
     /// Handles `connect`. Connections to peers outside the guest are rejected, because those peers would
     /// answer in real time.
-    pub(super) fn connect(&mut self, id: Id) -> Handled {
-        let file = self.descriptor(id, self.call_of(id).1[0])?;
+    pub(super) fn handle_connect(&mut self, id: Id) -> HandlerResult {
+        let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         let option = |name| socket::option(file.as_fd(), name);
         // Unix and datagram sockets get an ordinary error. The C library uses them for its name service
         // cache and for DNS, and works without either.
         match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
-            (libc::AF_UNIX, _) if self.has_listened => self.use_unix_address(id, Sysno::connect),
+            (libc::AF_UNIX, _) if self.has_listened => self.forward_with_unix_address(id, Sysno::connect),
             (libc::AF_UNIX, _) => Err(Abort::Errno(libc::ECONNREFUSED)),
             (_, libc::SOCK_DGRAM) => Err(Abort::Errno(libc::ENETUNREACH)),
-            _ => Err(unsupported("a network connection (the system call connect)").into()),
+            _ => Err(unsupported_error("a network connection (the system call connect)").into()),
         }
     }
 
     /// Handles `bind`. The requested port is only recorded, and the socket is bound to any free port. Concurrent guests
     /// that request the same port therefore do not collide.
-    pub(super) fn bind(&mut self, id: Id) -> Handled {
-        let (_, [number, _, length, ..]) = self.call_of(id);
-        let file = self.descriptor(id, number)?;
-        if !is_internet(&file)? {
-            return self.use_unix_address(id, Sysno::bind);
+    pub(super) fn handle_bind(&mut self, id: Id) -> HandlerResult {
+        let (_, [fd, _, length, ..]) = self.tracee_and_arguments(id);
+        let file = self.descriptor(id, fd)?;
+        if !is_internet_socket(&file)? {
+            return self.forward_with_unix_address(id, Sysno::bind);
         }
         let mut address = self.read_address(id)?;
-        let Some(port) = address[AFTER_FAMILY..].first_chunk_mut() else {
+        let Some(port) = address[ADDRESS_DATA_OFFSET..].first_chunk_mut() else {
             return Err(Abort::Errno(libc::EINVAL));
         };
         let port = match u16::from_be_bytes(std::mem::take(port)) {
             0 => FIRST_EPHEMERAL_PORT.saturating_add(self.ports.len() as u16),
             port => port,
         };
-        let arguments = [number, self.pass_bytes(0, &address)?, length];
-        let result = self.perform(id, Sysno::bind, &arguments)?;
+        let arguments = [fd, self.copy_to_scratch(0, &address)?, length];
+        let result = self.execute_call(id, Sysno::bind, &arguments)?;
         if result == 0 {
             self.ports.insert(Inode::from(&file.stat), port);
         }
@@ -61,39 +61,39 @@ impl Guest {
     }
 
     /// Handles `getsockname`, which reports the port that the guest requested.
-    pub(super) fn socket_name(&mut self, id: Id) -> Handled {
-        let (tracee, arguments @ [number, address, length, ..]) = self.call_of(id);
-        let socket = Inode::from(&self.descriptor(id, number)?.stat);
+    pub(super) fn handle_getsockname(&mut self, id: Id) -> HandlerResult {
+        let (tracee, arguments @ [fd, address, length, ..]) = self.tracee_and_arguments(id);
+        let socket = Inode::from(&self.descriptor(id, fd)?.stat);
         let Some(port) = self.ports.get(&socket).map(|port| port.to_be_bytes()) else {
             return Ok(Outcome::PROCEED);
         };
-        let has_room = tracee.read_i32(length)? >= (AFTER_FAMILY + port.len()) as i32;
-        let result = self.perform(id, Sysno::getsockname, &arguments)?;
+        let has_room = tracee.read_i32(length)? >= (ADDRESS_DATA_OFFSET + port.len()) as i32;
+        let result = self.execute_call(id, Sysno::getsockname, &arguments)?;
         if result == 0 && has_room {
-            tracee.write(address + AFTER_FAMILY as u64, &port)?;
+            tracee.write(address + ADDRESS_DATA_OFFSET as u64, &port)?;
         }
         Ok(Outcome::returning(result))
     }
 
     /// Forwards a `bind` or `connect` to the kernel, translating the socket's path if necessary.
-    fn use_unix_address(&mut self, id: Id, call: Sysno) -> Handled {
+    fn forward_with_unix_address(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let address = self.read_address(id)?;
-        let (family, path) = address.split_at(AFTER_FAMILY);
+        let (family, path) = address.split_at(ADDRESS_DATA_OFFSET);
         let path = path.split(|byte| *byte == 0).next().unwrap_or_default();
-        let Some(real) = self.real_path(OsStr::from_bytes(path).as_ref()) else {
+        let Some(real_path) = self.real_path(OsStr::from_bytes(path).as_ref()) else {
             return Ok(Outcome::PROCEED);
         };
-        let address = [family, real.as_os_str().as_bytes()].concat();
-        let number = self.call_of(id).1[0];
-        let arguments = [number, self.pass_bytes(0, &address)?, address.len() as u64];
-        self.perform(id, call, &arguments).map(Outcome::returning)
+        let address = [family, real_path.as_os_str().as_bytes()].concat();
+        let fd = self.tracee_and_arguments(id).1[0];
+        let arguments = [fd, self.copy_to_scratch(0, &address)?, address.len() as u64];
+        self.execute_call(id, call, &arguments).map(Outcome::returning)
     }
 
     /// Returns the address argument of a `bind` or `connect`.
     fn read_address(&self, id: Id) -> Result<Vec<u8>, Abort> {
-        let (tracee, [_, address, length, ..]) = self.call_of(id);
+        let (tracee, [_, address, length, ..]) = self.tracee_and_arguments(id);
         let length = length as u32 as usize;
-        if !(AFTER_FAMILY..=size_of::<libc::sockaddr_storage>()).contains(&length) {
+        if !(ADDRESS_DATA_OFFSET..=size_of::<libc::sockaddr_storage>()).contains(&length) {
             return Err(Abort::Errno(libc::EINVAL));
         }
         let mut bytes = vec![0; length];
@@ -103,7 +103,7 @@ impl Guest {
 }
 
 /// Returns whether a socket uses IPv4 or IPv6.
-pub(super) fn is_internet(socket: &Descriptor) -> Result<bool, Abort> {
+pub(super) fn is_internet_socket(socket: &Descriptor) -> Result<bool, Abort> {
     let domain = socket::option(socket.as_fd(), libc::SO_DOMAIN)?;
     Ok(matches!(domain, libc::AF_INET | libc::AF_INET6))
 }

@@ -7,7 +7,7 @@ use syscalls::Sysno;
 use crate::platform::clock::{Deadline, RESOLUTION};
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
-use crate::platform::thread::{Abort, Event, Handled, Id, Outcome, Resume, Wait};
+use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, Wait};
 
 /// Longer times are clamped to this number of seconds, so that sums cannot overflow.
 const MAX_SECONDS: u64 = 1 << 33;
@@ -15,8 +15,8 @@ const MAX_SECONDS: u64 = 1 << 33;
 impl Guest {
     /// Handles a system call that reads a clock. A guest makes such a call if it bypasses the vDSO, or if it has
     /// exhausted its allowance of untraced reads.
-    pub(super) fn read_clock(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, [first, second, ..]) = self.call_of(id);
+    pub(super) fn read_clock(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, [first, second, ..]) = self.tracee_and_arguments(id);
         let mut result = 0;
         if call == Sysno::clock_gettime {
             tracee.write_words(second, timespec(self.clock.read(first as i32)))?;
@@ -28,22 +28,22 @@ impl Guest {
             tracee.write_words(first, [result])?;
         }
         let resume = Resume::Return(result as i64);
-        if self.clock.take_spinning() {
-            let length = self.busy_wait(id).unwrap_or(RESOLUTION / 2);
-            return Ok(self.delay(length, resume));
+        if self.clock.reset_reads_if_exhausted() {
+            let delay = self.record_idle_poll(id).unwrap_or(RESOLUTION / 2);
+            return Ok(self.delay_thread(delay, resume));
         }
         Ok(Outcome::Continue(resume))
     }
 
-    pub(super) fn sleep(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, [a, b, c, d, ..]) = self.call_of(id);
-        let (request, remaining) = if call == Sysno::nanosleep {
+    pub(super) fn handle_sleep(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, [a, b, c, d, ..]) = self.tracee_and_arguments(id);
+        let (request_address, remaining_address) = if call == Sysno::nanosleep {
             (a, b)
         } else {
             (c, d)
         };
-        let time = read_timespec(tracee, request)?.ok_or(Abort::Errno(libc::EFAULT))?;
-        self.note_sleep(id, time);
+        let time = read_timespec(tracee, request_address)?.ok_or(Abort::Errno(libc::EFAULT))?;
+        self.record_sleep(id, time);
         let is_absolute = call == Sysno::clock_nanosleep && b as i32 & libc::TIMER_ABSTIME != 0;
         let deadline = if is_absolute {
             Deadline::on_clock(a as i32, time)
@@ -54,11 +54,11 @@ impl Guest {
         if time.is_zero() || end <= self.clock.now() {
             return self.yield_now(id, Resume::Return(0));
         }
-        let address = if is_absolute { 0 } else { remaining };
+        let address = if is_absolute { 0 } else { remaining_address };
         let wait = Wait::new(Event::Never, Resume::Return(0))
             .until(Some(deadline), Resume::Return(0))
             .on_signal(Some(Resume::InterruptSleep { end, address }));
-        self.block(id, wait)
+        self.block_thread(id, wait)
     }
 
     /// Interrupts a sleep, and writes the time remaining until `end` to `address`.
@@ -67,9 +67,9 @@ impl Guest {
         id: Id,
         end: Duration,
         address: u64,
-    ) -> Handled {
-        let remaining = timespec(end.saturating_sub(self.clock.now()));
-        self.thread(id).tracee.write_words(address, remaining)?;
+    ) -> HandlerResult {
+        let remaining_time = timespec(end.saturating_sub(self.clock.now()));
+        self.thread(id).tracee.write_words(address, remaining_time)?;
         Err(Abort::Errno(libc::EINTR))
     }
 }

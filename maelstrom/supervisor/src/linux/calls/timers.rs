@@ -11,17 +11,17 @@ use super::time::{read_timespec, read_timeval, timespec, timeval};
 use crate::Error;
 use crate::platform::clock::Deadline;
 use crate::platform::descriptor::Descriptor;
-use crate::platform::failed;
+use crate::platform::system_error;
 use crate::platform::guest::Guest;
-use crate::platform::kernel::tracee::{SIGNAL_CODE, SIGNAL_SENDER, SignalInfo};
-use crate::platform::thread::{Abort, Handled, Id, Outcome};
+use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo};
+use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 
 /// The index of `si_value` in a [`SignalInfo`].
-const SIGNAL_VALUE: usize = 6;
+const SIGNAL_VALUE_INDEX: usize = 6;
 
 /// Identifies a timer within its process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum TimerName {
+enum TimerId {
     /// The timer that `alarm` and `setitimer` share.
     Alarm,
     Posix(i32),
@@ -38,7 +38,7 @@ enum Action {
         thread: Option<Id>,
     },
     /// Increments the eventfd with this kernel ID, unless the guest has closed it.
-    Count(u64),
+    Eventfd(u64),
 }
 
 struct Timer {
@@ -61,7 +61,7 @@ impl Timer {
 }
 
 #[derive(Default)]
-pub struct Timers(BTreeMap<(Id, TimerName), Timer>);
+pub struct Timers(BTreeMap<(Id, TimerId), Timer>);
 
 impl Timers {
     pub fn deadlines(&self) -> impl Iterator<Item = Deadline> {
@@ -74,7 +74,7 @@ impl Timers {
 
     pub fn remove_posix_timers(&mut self, process: Id) {
         self.0
-            .retain(|(owner, name), _| *owner != process || !matches!(name, TimerName::Posix(_)));
+            .retain(|(owner, timer_id), _| *owner != process || !matches!(timer_id, TimerId::Posix(_)));
     }
 }
 
@@ -98,40 +98,40 @@ impl Setting {
 impl Guest {
     pub(in crate::platform) fn fire_timers(&mut self) -> Result<(), Error> {
         let now = self.clock.now();
-        let mut fired = Vec::new();
+        let mut expirations = Vec::new();
         for (key, timer) in &mut self.timers.0 {
             let Some(deadline) = timer.deadline.take_if(|end| self.clock.has_expired(*end)) else {
                 continue;
             };
             let lateness = (now - self.clock.time_of(deadline)).as_nanos();
             let interval = timer.interval.as_nanos();
-            if let Some(into_period) = lateness.checked_rem(interval) {
-                let next = timer.interval - Duration::from_nanos(into_period as u64);
+            if let Some(period_offset) = lateness.checked_rem(interval) {
+                let next = timer.interval - Duration::from_nanos(period_offset as u64);
                 timer.deadline = Some(Deadline::At(now + next));
             }
             let count = 1 + lateness.checked_div(interval).unwrap_or(0) as u64;
-            fired.push((*key, timer.action, count));
+            expirations.push((*key, timer.action, count));
         }
-        for (key, action, count) in fired {
-            self.fire(key, action, count)
-                .map_err(failed("fire a timer"))?;
+        for (key, action, count) in expirations {
+            self.fire_timer(key, action, count)
+                .map_err(system_error("fire a timer"))?;
         }
         Ok(())
     }
 
-    fn fire(&mut self, key: (Id, TimerName), action: Action, count: u64) -> io::Result<()> {
-        let (process, name) = key;
-        match (action, name) {
+    fn fire_timer(&mut self, key: (Id, TimerId), action: Action, count: u64) -> io::Result<()> {
+        let (process, timer_id) = key;
+        match (action, timer_id) {
             (Action::Signal { info, thread }, _) => {
                 let target = thread.and_then(|id| self.threads.get(&id));
                 if target.is_some() == thread.is_some() {
                     let leader = self.processes[&process].leader;
                     leader.queue_signal(target.map(|thread| thread.tracee), info)?;
-                    self.note_signal(process);
+                    self.record_signal(process);
                 }
             }
-            (Action::Count(expected), TimerName::File(number)) => {
-                match self.find_eventfd(process, number, expected) {
+            (Action::Eventfd(expected_id), TimerId::File(fd)) => {
+                match self.find_eventfd(process, fd, expected_id) {
                     Some(file) => drop(rustix::io::write(&file, &count.to_ne_bytes())?),
                     None => drop(self.timers.0.remove(&key)),
                 }
@@ -141,24 +141,24 @@ impl Guest {
         Ok(())
     }
 
-    /// Finds the eventfd with the kernel ID `expected`. Its original descriptor was `number`, but the process may since
+    /// Finds the eventfd with the kernel ID `expected_id`. Its original descriptor was `fd`, but the process may since
     /// have duplicated that descriptor and closed the original.
-    fn find_eventfd(&self, process: Id, number: i32, expected: u64) -> Option<Descriptor> {
-        let copy = |number: u64| {
-            let file = self.descriptor(process, number).ok()?;
-            (eventfd_id(&file) == Some(expected)).then_some(file)
+    fn find_eventfd(&self, process: Id, fd: i32, expected_id: u64) -> Option<Descriptor> {
+        let duplicate_if_matching = |fd: u64| {
+            let file = self.descriptor(process, fd).ok()?;
+            (eventfd_id(&file) == Some(expected_id)).then_some(file)
         };
-        copy(number as u64).or_else(|| {
+        duplicate_if_matching(fd as u64).or_else(|| {
             let leader = self.processes[&process].leader;
             std::fs::read_dir(format!("/proc/{}/fd", leader.0))
                 .ok()?
-                .find_map(|entry| copy(entry.ok()?.file_name().to_str()?.parse().ok()?))
+                .find_map(|entry| duplicate_if_matching(entry.ok()?.file_name().to_str()?.parse().ok()?))
         })
     }
 
     /// Returns the key of the process's alarm timer, creating the timer if necessary.
-    fn alarm_timer(&mut self, id: Id) -> (Id, TimerName) {
-        let key = (self.thread(id).process, TimerName::Alarm);
+    fn ensure_alarm_timer(&mut self, id: Id) -> (Id, TimerId) {
+        let key = (self.thread(id).process, TimerId::Alarm);
         let action = signal_action(libc::SIGALRM, 0, 0, None);
         self.timers
             .0
@@ -167,9 +167,9 @@ impl Guest {
         key
     }
 
-    pub(super) fn alarm(&mut self, id: Id) -> Handled {
-        let value = Duration::from_secs((self.call_of(id).1[0] as u32).into());
-        let key = self.alarm_timer(id);
+    pub(super) fn handle_alarm_call(&mut self, id: Id) -> HandlerResult {
+        let value = Duration::from_secs((self.tracee_and_arguments(id).1[0] as u32).into());
+        let key = self.ensure_alarm_timer(id);
         let [_, remaining] = self.set_timer(key, Some(Setting::relative(Duration::ZERO, value)))?;
         // Linux rounds to the nearest second, but never reports zero for an armed timer.
         let seconds = remaining.as_secs_f64().round() as i64;
@@ -179,14 +179,14 @@ impl Guest {
     }
 
     /// Handles `setitimer` and `getitimer`.
-    pub(super) fn interval_timer(&mut self, id: Id, call: Sysno) -> Handled {
-        let (tracee, [first, second, third, ..]) = self.call_of(id);
-        let key = self.alarm_timer(id);
-        let (mut setting, mut result) = (None, second);
+    pub(super) fn handle_interval_timer(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (tracee, [first, second, third, ..]) = self.tracee_and_arguments(id);
+        let key = self.ensure_alarm_timer(id);
+        let (mut setting, mut result_address) = (None, second);
         if call == Sysno::setitimer {
             let interval = read_timeval(tracee, second)?.ok_or(Abort::Errno(libc::EFAULT))?;
             let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
-            (setting, result) = (Some(Setting::relative(interval, value)), third);
+            (setting, result_address) = (Some(Setting::relative(interval, value)), third);
         }
         // Only `ITIMER_REAL` can fire. The other two timers count CPU time, and a guest uses no virtual CPU time.
         let mut old = [Duration::ZERO; 2];
@@ -194,20 +194,20 @@ impl Guest {
             old = self.set_timer(key, setting)?;
         }
         let [[a, b], [c, d]] = old.map(timeval);
-        tracee.write_words(result, [a, b, c, d])?;
+        tracee.write_words(result_address, [a, b, c, d])?;
         Ok(Outcome::returning(0))
     }
 
-    pub(super) fn create_posix_timer(&mut self, id: Id) -> Handled {
-        let (tracee, [clock, event, result, ..]) = self.call_of(id);
+    pub(super) fn create_posix_timer(&mut self, id: Id) -> HandlerResult {
+        let (tracee, [clock, event, result_address, ..]) = self.tracee_and_arguments(id);
         let (process, clock) = (self.thread(id).process, clock as i32);
-        let mut number = 0;
+        let mut timer_id = 0;
         while self
             .timers
             .0
-            .contains_key(&(process, TimerName::Posix(number)))
+            .contains_key(&(process, TimerId::Posix(timer_id)))
         {
-            number += 1;
+            timer_id += 1;
         }
         let counts_cpu_time = clock < 0
             || clock == libc::CLOCK_PROCESS_CPUTIME_ID
@@ -215,27 +215,27 @@ impl Guest {
         let action = if counts_cpu_time {
             Action::Nothing
         } else if event == 0 {
-            signal_action(libc::SIGALRM, number, number as u64, None)
+            signal_action(libc::SIGALRM, timer_id, timer_id as u64, None)
         } else {
             let [value, kind, thread] = tracee.read_words(event)?;
             let signal = kind as i32;
             match (kind >> 32) as i32 {
                 libc::SIGEV_NONE => Action::Nothing,
                 _ if !(1..=64).contains(&signal) => return Err(Abort::Errno(libc::EINVAL)),
-                libc::SIGEV_THREAD_ID => signal_action(signal, number, value, Some(thread as Id)),
-                _ => signal_action(signal, number, value, None),
+                libc::SIGEV_THREAD_ID => signal_action(signal, timer_id, value, Some(thread as Id)),
+                _ => signal_action(signal, timer_id, value, None),
             }
         };
-        tracee.write_i32(result, number)?;
-        let key = (process, TimerName::Posix(number));
+        tracee.write_i32(result_address, timer_id)?;
+        let key = (process, TimerId::Posix(timer_id));
         self.timers.0.insert(key, Timer::new(clock, action));
         Ok(Outcome::returning(0))
     }
 
-    pub(super) fn posix_timer(&mut self, id: Id, call: Sysno) -> Handled {
+    pub(super) fn handle_posix_timer(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let key = (
             self.thread(id).process,
-            TimerName::Posix(self.call_of(id).1[0] as i32),
+            TimerId::Posix(self.tracee_and_arguments(id).1[0] as i32),
         );
         match call {
             Sysno::timer_getoverrun => Ok(Outcome::returning(0)),
@@ -243,36 +243,36 @@ impl Guest {
                 Some(_) => Ok(Outcome::returning(0)),
                 None => Err(Abort::Errno(libc::EINVAL)),
             },
-            _ => self.access_timer(id, key, call == Sysno::timer_settime),
+            _ => self.get_or_set_timer(id, key, call == Sysno::timer_settime),
         }
     }
 
-    pub(super) fn timer_file(&mut self, id: Id, call: Sysno) -> Handled {
-        let (_, [first, flags, ..]) = self.call_of(id);
+    pub(super) fn handle_timerfd(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        let (_, [first, flags, ..]) = self.tracee_and_arguments(id);
         let process = self.thread(id).process;
         if call == Sysno::timerfd_create {
-            let number = self.perform(id, Sysno::eventfd2, &[0, flags])?;
-            if number >= 0 {
-                let file = self.descriptor(id, number as u64)?;
-                let action = Action::Count(eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?);
+            let fd = self.execute_call(id, Sysno::eventfd2, &[0, flags])?;
+            if fd >= 0 {
+                let file = self.descriptor(id, fd as u64)?;
+                let action = Action::Eventfd(eventfd_id(&file).ok_or(Abort::Errno(libc::ENOSYS))?);
                 // The kernel reuses IDs, so an older timer with the same ID must have been closed.
                 self.timers.0.retain(|_, timer| {
-                    !matches!((timer.action, action), (Action::Count(a), Action::Count(b)) if a == b)
+                    !matches!((timer.action, action), (Action::Eventfd(a), Action::Eventfd(b)) if a == b)
                 });
-                let key = (process, TimerName::File(number as i32));
+                let key = (process, TimerId::File(fd as i32));
                 self.timers.0.insert(key, Timer::new(first as i32, action));
             }
-            return Ok(Outcome::returning(number));
+            return Ok(Outcome::returning(fd));
         }
 
         let file = self.descriptor(id, first)?;
-        let identity = eventfd_id(&file);
+        let kernel_id = eventfd_id(&file);
         // Find the timer by its kernel ID, because the descriptor may be a duplicate or inherited from another process.
         let key = self
             .timers
             .0
             .iter()
-            .find(|(_, timer)| matches!(timer.action, Action::Count(timer_id) if Some(timer_id) == identity))
+            .find(|(_, timer)| matches!(timer.action, Action::Eventfd(other_id) if Some(other_id) == kernel_id))
             .map(|(key, _)| *key)
             .ok_or(Abort::Errno(libc::EINVAL))?;
         let is_settime = call == Sysno::timerfd_settime;
@@ -280,15 +280,15 @@ impl Guest {
             // A new setting discards the expirations that were not read.
             rustix::io::read(&file, &mut [0; 8]).map_err(io::Error::from)?;
         }
-        self.access_timer(id, key, is_settime)
+        self.get_or_set_timer(id, key, is_settime)
     }
 
     /// Handles the `settime` and `gettime` calls for both POSIX timers and timerfds.
-    fn access_timer(&mut self, id: Id, key: (Id, TimerName), is_settime: bool) -> Handled {
-        let (tracee, [_, second, new, old, ..]) = self.call_of(id);
-        let (mut setting, mut result) = (None, second);
+    fn get_or_set_timer(&mut self, id: Id, key: (Id, TimerId), is_settime: bool) -> HandlerResult {
+        let (tracee, [_, second, new, old, ..]) = self.tracee_and_arguments(id);
+        let (mut setting, mut result_address) = (None, second);
         if is_settime {
-            result = old;
+            result_address = old;
             setting = Some(Setting {
                 interval: read_timespec(tracee, new)?.ok_or(Abort::Errno(libc::EFAULT))?,
                 value: read_timespec(tracee, new + 16)?.unwrap_or_default(),
@@ -296,14 +296,14 @@ impl Guest {
             });
         }
         let [[a, b], [c, d]] = self.set_timer(key, setting)?.map(timespec);
-        tracee.write_words(result, [a, b, c, d])?;
+        tracee.write_words(result_address, [a, b, c, d])?;
         Ok(Outcome::returning(0))
     }
 
     /// Applies a setting if there is one. Returns the previous interval and remaining time.
     fn set_timer(
         &mut self,
-        key: (Id, TimerName),
+        key: (Id, TimerId),
         setting: Option<Setting>,
     ) -> Result<[Duration; 2], Abort> {
         let clock = &self.clock;
@@ -338,11 +338,11 @@ impl Guest {
 fn signal_action(signal: i32, timer: i32, value: u64, thread: Option<Id>) -> Action {
     let mut info = SignalInfo::default();
     info[0] = signal;
-    info[SIGNAL_CODE] = libc::SI_TIMER;
+    info[SIGNAL_CODE_INDEX] = libc::SI_TIMER;
     // `si_timerid` has the same offset as `si_pid`.
-    info[SIGNAL_SENDER] = timer;
-    info[SIGNAL_VALUE] = value as i32;
-    info[SIGNAL_VALUE + 1] = (value >> 32) as i32;
+    info[SIGNAL_SENDER_INDEX] = timer;
+    info[SIGNAL_VALUE_INDEX] = value as i32;
+    info[SIGNAL_VALUE_INDEX + 1] = (value >> 32) as i32;
     Action::Signal { info, thread }
 }
 

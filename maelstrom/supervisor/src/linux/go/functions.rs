@@ -6,13 +6,13 @@ use std::ops::Range;
 use crate::platform::binary::{Binary, i32_at};
 
 /// The name of the table's ELF section in ordinary programs and in position-independent programs.
-const SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
+const TABLE_SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
 
 /// The magic number at the start of the table: one value for Go 1.18 and 1.19, and one for Go 1.20 and later.
-const FORMATS: [i32; 2] = [-16, -15];
+const MAGIC_NUMBERS: [i32; 2] = [-16, -15];
 
 /// The name prefixes of functions whose atomic instructions do not protect user data.
-const INTERNAL: [&str; 9] = [
+const INTERNAL_PREFIXES: [&str; 9] = [
     "internal/",
     "os.",
     "reflect.",
@@ -25,7 +25,7 @@ const INTERNAL: [&str; 9] = [
 ];
 
 /// The package that implements `sync.Mutex` and `sync.Map` since Go 1.24.
-const INTERNAL_SYNC: &str = "internal/sync.";
+const INTERNAL_SYNC_PREFIX: &str = "internal/sync.";
 
 /// Functions that goroutines use to synchronize, but whose atomic instructions are in internal packages. `(*FD).Write`
 /// is included because it holds a lock around each write to a file.
@@ -45,37 +45,37 @@ pub struct Function {
 impl Function {
     /// Returns whether the function belongs to the runtime or to a similarly low-level package.
     pub fn is_internal(&self) -> bool {
-        INTERNAL.iter().any(|prefix| self.name.starts_with(prefix))
-            && !self.name.starts_with(INTERNAL_SYNC)
+        INTERNAL_PREFIXES.iter().any(|prefix| self.name.starts_with(prefix))
+            && !self.name.starts_with(INTERNAL_SYNC_PREFIX)
     }
 
     /// Returns whether goroutines can interleave at a call to this function.
-    pub fn synchronizes(&self) -> bool {
+    pub fn is_sync_function(&self) -> bool {
         SYNC_FUNCTIONS.contains(&self.name.as_str())
     }
 }
 
 /// Returns the functions of a program, or `None` if it was not built with Go 1.18 or later.
 pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
-    let table = SECTIONS
+    let table = TABLE_SECTIONS
         .iter()
         .find_map(|name| Some(binary.section(name)?.1.to_vec()))?;
-    i32_at(&table, 0).filter(|format| FORMATS.contains(format))?;
-    let field = |index: usize| {
+    i32_at(&table, 0).filter(|magic| MAGIC_NUMBERS.contains(magic))?;
+    let header_field = |index: usize| {
         Some(usize::from_ne_bytes(
             *table.get(8 * index..)?.first_chunk()?,
         ))
     };
-    let (count, recorded_start) = (field(1)?, field(3)? as u64);
-    let (names, index) = (table.get(field(4)?..)?, table.get(field(8)?..)?);
+    let (count, recorded_start) = (header_field(1)?, header_field(3)? as u64);
+    let (names, index) = (table.get(header_field(4)?..)?, table.get(header_field(8)?..)?);
     // For each function, the index holds the offset of its code and the offset of its metadata.
-    let word = |offset| usize::try_from(i32_at(index, offset)?).ok();
+    let index_word = |offset| usize::try_from(i32_at(index, offset)?).ok();
     let function_at = |number: usize| {
-        let name = names.get(word(word(8 * number + 4)? + 4)?..)?;
+        let name = names.get(index_word(index_word(8 * number + 4)? + 4)?..)?;
         let name = CStr::from_bytes_until_nul(name).ok()?;
         Some(Function {
             name: name.to_string_lossy().into_owned(),
-            code: word(8 * number)? as u64..word(8 * number + 8)? as u64,
+            code: index_word(8 * number)? as u64..index_word(8 * number + 8)? as u64,
         })
     };
     let mut functions: Vec<Function> = (0..count).map(function_at).collect::<Option<_>>()?;

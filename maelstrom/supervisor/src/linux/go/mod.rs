@@ -17,17 +17,17 @@ mod symbols;
 use std::process::Command;
 
 /// The environment variable that sets the number of threads for running goroutines.
-const THREADS: &str = "GOMAXPROCS";
+const GOMAXPROCS: &str = "GOMAXPROCS";
 
 /// Makes Go run goroutines on four threads, so that pausing one thread does not pause every goroutine.
 pub fn use_four_cores(command: &mut Command) {
-    command.env(THREADS, "4");
+    command.env(GOMAXPROCS, "4");
 }
 
 /// Makes Go run goroutines on one thread, unless the user has set `GOMAXPROCS`. With several threads, each new
 /// goroutine wakes another thread, which triples the number of stops. Go programs work with any number of threads.
 pub fn use_one_core(command: &mut Command) {
-    if std::env::var_os(THREADS).is_none() && command.get_envs().all(|(name, _)| name != THREADS) {
-        command.env(THREADS, "1");
+    if std::env::var_os(GOMAXPROCS).is_none() && command.get_envs().all(|(name, _)| name != GOMAXPROCS) {
+        command.env(GOMAXPROCS, "1");
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use syscalls::Sysno;
 
-use super::shortcuts::SHORT_SLEEP;
+use super::shortcuts::SHORT_SLEEP_NANOS;
 use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Thread};
@@ -23,16 +23,16 @@ pub struct Monitor(Option<Id>);
 
 impl Guest {
     /// Records a `nanosleep`. The first thread that sleeps for the monitor's minimum interval is the monitor.
-    pub(in crate::platform) fn note_sleep(&mut self, id: Id, length: Duration) {
+    pub(in crate::platform) fn record_sleep(&mut self, id: Id, length: Duration) {
         if let Some(poller) = &mut self.poller
-            && length == Duration::from_nanos(SHORT_SLEEP.into())
+            && length == Duration::from_nanos(SHORT_SLEEP_NANOS.into())
         {
             poller.monitor.0.get_or_insert(id);
         }
     }
 
     /// Returns the deadline of a blocked thread, including any extension of the monitor's sleep.
-    pub(in crate::platform) fn deadline_of(&self, id: Id, thread: &Thread) -> Option<Deadline> {
+    pub(in crate::platform) fn wait_deadline(&self, id: Id, thread: &Thread) -> Option<Deadline> {
         let deadline = thread.wait()?.deadline?;
         let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.0);
         let is_extended = monitor == Some(id)

@@ -14,7 +14,7 @@ use syscalls::Sysno;
 use super::monitor::Monitor;
 use super::symbols::Function;
 use crate::platform::arch::Registers;
-use crate::platform::failed;
+use crate::platform::system_error;
 use crate::platform::filter::Filter;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
@@ -24,9 +24,9 @@ use crate::platform::thread::{Abort, Id};
 /// `os.Stdin`.
 pub struct Poller {
     /// The function that creates `os.Stdin`.
-    opener: Function,
+    open_function: Function,
     /// The function through which `os.Stdin` reads.
-    reader: Function,
+    read_function: Function,
     stage: Stage,
     /// The runtime's epoll descriptor, once `os.Stdin` has been registered with it.
     epoll: Option<u64>,
@@ -45,10 +45,10 @@ enum Stage {
 impl Poller {
     /// Returns the initial state for a newly started program, or `None` if the optimization does not apply to it.
     pub fn new(tracee: Tracee) -> Option<Poller> {
-        let [opener, reader] = Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
+        let [open_function, read_function] = Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
         Some(Poller {
-            opener,
-            reader,
+            open_function,
+            read_function,
             stage: Stage::Starting,
             epoll: None,
             monitor: Monitor::default(),
@@ -56,7 +56,7 @@ impl Poller {
     }
 
     /// Returns whether every system call must be traced for now, so that the supervisor can inspect the first read.
-    pub fn needs_every_call(&self) -> bool {
+    pub fn must_trace_all_calls(&self) -> bool {
         matches!(self.stage, Stage::Opened)
     }
 }
@@ -64,7 +64,7 @@ impl Poller {
 impl Guest {
     /// Inspects the system call that a thread is entering, and restores blocking mode on standard input if necessary.
     /// Returns whether the mode was restored, in which case the thread must be resumed with `Resume::Restart`.
-    pub(in crate::platform) fn guard_stdin(
+    pub(in crate::platform) fn restore_blocking_stdin_if_needed(
         &mut self,
         id: Id,
         registers: Registers,
@@ -78,7 +78,7 @@ impl Guest {
         let accesses_flags = matches!(second as i32, libc::F_GETFL | libc::F_SETFL);
         let could_see_flag = match (call, poller.stage) {
             (Sysno::fcntl, Stage::Starting) if first == 0 && accesses_flags => {
-                let is_opening = poller.opener.is_caller(tracee, registers);
+                let is_opening = poller.open_function.is_on_call_stack(tracee, registers);
                 if is_opening {
                     poller.stage = Stage::Opened;
                     self.set_stdin_blocking(id, false)?;
@@ -86,14 +86,14 @@ impl Guest {
                 !is_opening
             }
             (Sysno::fcntl, _) if first == 0 && accesses_flags => {
-                !poller.opener.is_caller(tracee, registers)
+                !poller.open_function.is_on_call_stack(tracee, registers)
             }
             (Sysno::epoll_ctl, Stage::Opened) if third == 0 => {
                 poller.epoll = Some(first);
                 false
             }
             (Sysno::read, Stage::Opened) if first == 0 => {
-                let is_polled = poller.reader.is_caller(tracee, registers);
+                let is_polled = poller.read_function.is_on_call_stack(tracee, registers);
                 if is_polled {
                     poller.stage = Stage::Reading;
                 }
@@ -120,11 +120,11 @@ impl Guest {
     /// has to wait for one more millisecond. Adding that millisecond here merges the two waits into one.
     pub(in crate::platform) fn poller_timeout(&self, epoll: u64, timeout: Duration) -> Duration {
         const ROUNDING: Duration = Duration::from_millis(1);
-        let is_runtime = self
+        let is_runtime_poller = self
             .poller
             .as_ref()
             .is_some_and(|poller| poller.epoll == Some(epoll));
-        if is_runtime && timeout > ROUNDING {
+        if is_runtime_poller && timeout > ROUNDING {
             timeout + ROUNDING
         } else {
             timeout
@@ -136,10 +136,10 @@ impl Guest {
         let poller = self.poller.take();
         self.set_stdin_blocking(id, true)?;
         let tracee = self.thread(id).tracee;
-        let result = self.perform(id, Sysno::seccomp, &Filter::Standard.load(tracee)?)?;
+        let result = self.execute_call(id, Sysno::seccomp, &Filter::Standard.load(tracee)?)?;
         if result != 0 {
             let error = io::Error::from_raw_os_error(-result as i32);
-            return Err(failed("add a seccomp filter")(error).into());
+            return Err(system_error("add a seccomp filter")(error).into());
         }
         // If the program has not read yet, remove standard input from the epoll set, because the program may want to
         // register the descriptor itself. After the first read, keep the registration, because a goroutine may be
@@ -151,7 +151,7 @@ impl Guest {
         }) = poller
         {
             let arguments = [epoll, libc::EPOLL_CTL_DEL as u64, 0, 0];
-            self.perform_another(id, Sysno::epoll_ctl, &arguments)?;
+            self.execute_extra_call(id, Sysno::epoll_ctl, &arguments)?;
         }
         Ok(())
     }

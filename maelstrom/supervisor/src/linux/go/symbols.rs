@@ -37,7 +37,7 @@ impl Function {
     }
 
     /// Returns whether this function is on the call stack of a stopped thread.
-    pub fn is_caller(&self, tracee: Tracee, registers: Registers) -> bool {
+    pub fn is_on_call_stack(&self, tracee: Tracee, registers: Registers) -> bool {
         let mut frame = registers.frame_pointer();
         for _ in 0..MAX_FRAMES {
             let Ok([next, return_address]) = tracee.read_words(frame) else {

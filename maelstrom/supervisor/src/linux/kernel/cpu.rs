@@ -4,56 +4,56 @@
 use std::io;
 use std::sync::{Mutex, PoisonError};
 
-use super::check;
+use super::check_errno;
 
 const MAX_CORES: usize = libc::CPU_SETSIZE as usize;
 
 /// A set of cores, in the layout of `cpu_set_t`.
-type Cores = [u64; MAX_CORES / 64];
+type CpuSet = [u64; MAX_CORES / 64];
 
 /// The number of supervisors in this process that are pinned to each core.
-static USERS: Mutex<[u32; MAX_CORES]> = Mutex::new([0; MAX_CORES]);
+static SUPERVISORS_PER_CORE: Mutex<[u32; MAX_CORES]> = Mutex::new([0; MAX_CORES]);
 
 /// A guard that pins the calling thread to one core. Dropping the guard restores the previous affinity.
-pub struct Pin {
+pub struct PinGuard {
     core: usize,
-    previous: Cores,
+    previous_affinity: CpuSet,
 }
 
-impl Pin {
-    pub fn to_least_used_core() -> io::Result<Pin> {
-        let mut previous = Cores::default();
+impl PinGuard {
+    pub fn to_least_used_core() -> io::Result<PinGuard> {
+        let mut previous_affinity = CpuSet::default();
         // SAFETY: the kernel writes at most the given size.
-        check(unsafe {
-            libc::sched_getaffinity(0, size_of::<Cores>(), previous.as_mut_ptr().cast())
+        check_errno(unsafe {
+            libc::sched_getaffinity(0, size_of::<CpuSet>(), previous_affinity.as_mut_ptr().cast())
         })?;
         // SAFETY: the function has no preconditions.
-        let current = unsafe { libc::sched_getcpu() } as usize;
+        let current_core = unsafe { libc::sched_getcpu() } as usize;
 
-        let mut users = USERS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut supervisor_counts = SUPERVISORS_PER_CORE.lock().unwrap_or_else(PoisonError::into_inner);
         // Prefer the current core in a tie, because the kernel already spreads separate processes across cores.
         let core = (0..MAX_CORES)
-            .filter(|core| previous[core / 64] >> (core % 64) & 1 == 1)
-            .min_by_key(|core| (users[*core], *core != current))
+            .filter(|core| previous_affinity[core / 64] >> (core % 64) & 1 == 1)
+            .min_by_key(|core| (supervisor_counts[*core], *core != current_core))
             .ok_or(io::ErrorKind::NotFound)?;
-        let mut single_core = Cores::default();
+        let mut single_core = CpuSet::default();
         single_core[core / 64] = 1 << (core % 64);
         set_affinity(&single_core)?;
-        users[core] += 1;
-        Ok(Pin { core, previous })
+        supervisor_counts[core] += 1;
+        Ok(PinGuard { core, previous_affinity })
     }
 }
 
-impl Drop for Pin {
+impl Drop for PinGuard {
     fn drop(&mut self) {
-        USERS.lock().unwrap_or_else(PoisonError::into_inner)[self.core] -= 1;
+        SUPERVISORS_PER_CORE.lock().unwrap_or_else(PoisonError::into_inner)[self.core] -= 1;
         // Ignore errors, because a thread that stays pinned is only slower.
-        let _ = set_affinity(&self.previous);
+        let _ = set_affinity(&self.previous_affinity);
     }
 }
 
-fn set_affinity(cores: &Cores) -> io::Result<()> {
+fn set_affinity(cores: &CpuSet) -> io::Result<()> {
     // SAFETY: the kernel reads at most the given size.
-    check(unsafe { libc::sched_setaffinity(0, size_of::<Cores>(), cores.as_ptr().cast()) })
+    check_errno(unsafe { libc::sched_setaffinity(0, size_of::<CpuSet>(), cores.as_ptr().cast()) })
         .map(drop)
 }

@@ -11,7 +11,7 @@ pub mod tracee;
 use std::io;
 
 /// Converts the result of a C function: -1 becomes the error in `errno`.
-fn check<T: From<i8> + PartialEq>(result: T) -> io::Result<T> {
+fn check_errno<T: From<i8> + PartialEq>(result: T) -> io::Result<T> {
     if result == T::from(-1) {
         Err(io::Error::last_os_error())
     } else {

@@ -7,16 +7,16 @@ use std::sync::{LazyLock, PoisonError, RwLock};
 
 use rustix::process::{Resource, Rlimit, getpid, getppid, getrlimit, setrlimit};
 
-use super::check;
+use super::check_errno;
 use crate::Error;
-use crate::platform::denied;
+use crate::platform::denied_error;
 
 /// The child process can report a failure only as an `errno`. To identify the setup step that failed, it adds the step
 /// number times this factor.
-const STEP: i32 = 10_000;
+const STEP_FACTOR: i32 = 10_000;
 
 /// Write-locked while a forked child holds copies of this process's descriptors.
-static FORKING: RwLock<()> = RwLock::new(());
+static FORK_LOCK: RwLock<()> = RwLock::new(());
 
 /// The original limit on open files, which guests inherit. Initializing this value raises the supervisor's own limit,
 /// because large clusters on many cores need more than the usual 1,024 files.
@@ -36,12 +36,12 @@ static FILE_LIMIT: LazyLock<Rlimit> = LazyLock::new(|| {
 /// Starts `command` in a new session. The process stops with `SIGTRAP` after its `execve`.
 pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
     let (parent, file_limit) = (getpid(), *FILE_LIMIT);
-    let in_step = |step: i32| {
+    let tag_with_step = |step: i32| {
         move |error: io::Error| {
-            io::Error::from_raw_os_error(step * STEP + error.raw_os_error().unwrap_or(0))
+            io::Error::from_raw_os_error(step * STEP_FACTOR + error.raw_os_error().unwrap_or(0))
         }
     };
-    let prepare = move || {
+    let prepare_child = move || {
         rustix::process::setsid()?;
         // Kill the child if the supervisor dies before setting PTRACE_O_EXITKILL.
         rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
@@ -50,22 +50,22 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
         }
         setrlimit(Resource::Nofile, file_limit)?;
         // SAFETY: the call takes no pointer.
-        check(unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) }).map_err(in_step(1))?;
+        check_errno(unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) }).map_err(tag_with_step(1))?;
         // SAFETY: this request ignores its other arguments.
-        check(unsafe { libc::ptrace(libc::PTRACE_TRACEME, 0, 0usize, 0usize) })
-            .map_err(in_step(2))?;
+        check_errno(unsafe { libc::ptrace(libc::PTRACE_TRACEME, 0, 0usize, 0usize) })
+            .map_err(tag_with_step(2))?;
         Ok(())
     };
-    // SAFETY: `prepare` only makes system calls. It does not allocate or lock.
-    unsafe { command.pre_exec(prepare) };
+    // SAFETY: `prepare_child` only makes system calls. It does not allocate or lock.
+    unsafe { command.pre_exec(prepare_child) };
 
-    let _forking = FORKING.write().unwrap_or_else(PoisonError::into_inner);
+    let _fork_guard = FORK_LOCK.write().unwrap_or_else(PoisonError::into_inner);
     command.spawn().map_err(|error| {
         let code = error.raw_os_error().unwrap_or(0);
-        let source = io::Error::from_raw_os_error(code % STEP);
-        match code / STEP {
-            1 => denied("personality(ADDR_NO_RANDOMIZE)")(source),
-            2 => denied("ptrace")(source),
+        let source = io::Error::from_raw_os_error(code % STEP_FACTOR);
+        match code / STEP_FACTOR {
+            1 => denied_error("personality(ADDR_NO_RANDOMIZE)")(source),
+            2 => denied_error("ptrace")(source),
             _ => Error::Spawn(error),
         }
     })
@@ -74,5 +74,5 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
 /// Waits until no child process is between `fork` and `execve`. Afterward, no child holds a copy of any descriptor that
 /// was closed before this call.
 pub fn await_forks() {
-    drop(FORKING.read());
+    drop(FORK_LOCK.read());
 }

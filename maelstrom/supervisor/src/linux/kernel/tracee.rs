@@ -4,13 +4,13 @@ use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
-use super::check;
+use super::check_errno;
 use crate::platform::arch::Registers;
 
 /// A `siginfo_t` as 32-bit fields.
 pub type SignalInfo = [i32; 32];
-pub const SIGNAL_CODE: usize = 2;
-pub const SIGNAL_SENDER: usize = 4;
+pub const SIGNAL_CODE_INDEX: usize = 2;
+pub const SIGNAL_SENDER_INDEX: usize = 4;
 
 /// The `libc` crate does not define these constants for musl.
 const PTRACE_GET_SYSCALL_INFO: u32 = 0x420e;
@@ -45,7 +45,7 @@ impl Tracee {
     /// If the request treats `data` as a pointer, the pointer must be valid for all of the request's reads and writes.
     unsafe fn request(self, request: u32, data: usize) -> io::Result<()> {
         // SAFETY: the caller guarantees that `data` is valid, and these requests ignore the address argument.
-        check(unsafe { libc::ptrace(request as _, self.0, 0usize, data) }).map(drop)
+        check_errno(unsafe { libc::ptrace(request as _, self.0, 0usize, data) }).map(drop)
     }
 
     /// Sets the ptrace options: descendants are traced too, and all tracees are killed when the tracing thread ends.
@@ -80,12 +80,12 @@ impl Tracee {
     ///
     /// If the request writes to `value`, every bit pattern must be a valid `T`.
     unsafe fn access_registers<T>(self, request: u32, set: i32, value: &mut T) -> io::Result<()> {
-        let mut span = libc::iovec {
+        let mut iovec = libc::iovec {
             iov_base: std::ptr::from_mut(value).cast(),
             iov_len: size_of::<T>(),
         };
-        // SAFETY: the kernel accesses only `span`, and the bytes that it describes.
-        check(unsafe { libc::ptrace(request as _, self.0, set as usize, &raw mut span) }).map(drop)
+        // SAFETY: the kernel accesses only `iovec`, and the bytes that it describes.
+        check_errno(unsafe { libc::ptrace(request as _, self.0, set as usize, &raw mut iovec) }).map(drop)
     }
 
     pub fn registers(self) -> io::Result<Registers> {
@@ -111,7 +111,7 @@ impl Tracee {
     pub fn is_entering_call(self) -> io::Result<bool> {
         let mut kind = 0u8;
         // SAFETY: the request writes at most the given size, here only the first field of its result.
-        check(unsafe {
+        check_errno(unsafe {
             libc::ptrace(PTRACE_GET_SYSCALL_INFO as _, self.0, 1usize, &raw mut kind)
         })?;
         Ok(kind == PTRACE_SYSCALL_INFO_ENTRY)
@@ -140,13 +140,13 @@ impl Tracee {
     /// Sends a signal to this thread.
     pub fn signal(self, signal: i32) -> io::Result<()> {
         // SAFETY: the call takes no pointer.
-        check(unsafe { libc::syscall(libc::SYS_tkill, self.0, signal) }).map(drop)
+        check_errno(unsafe { libc::syscall(libc::SYS_tkill, self.0, signal) }).map(drop)
     }
 
     /// Sends a signal to the whole process. This thread must be the process's main thread.
     pub fn signal_process(self, signal: i32) -> io::Result<()> {
         // SAFETY: the call takes no pointer.
-        check(unsafe { libc::kill(self.0, signal) }).map(drop)
+        check_errno(unsafe { libc::kill(self.0, signal) }).map(drop)
     }
 
     /// Sends a signal with a payload to `thread`, or to the whole process if `thread` is `None`. `self` must be the
@@ -154,7 +154,7 @@ impl Tracee {
     pub fn queue_signal(self, thread: Option<Tracee>, info: SignalInfo) -> io::Result<()> {
         let (signal, info) = (info[0], &raw const info);
         // SAFETY: both calls read 128 bytes from `info`.
-        check(unsafe {
+        check_errno(unsafe {
             match thread {
                 Some(Tracee(id)) => {
                     libc::syscall(libc::SYS_rt_tgsigqueueinfo, self.0, id, signal, info)
@@ -181,7 +181,7 @@ impl Tracee {
     fn wait_with(self, flags: i32) -> io::Result<Option<Stop>> {
         let mut status = 0;
         // SAFETY: the kernel writes one integer to `status`.
-        match check(unsafe { libc::waitpid(self.0, &raw mut status, libc::__WALL | flags) }) {
+        match check_errno(unsafe { libc::waitpid(self.0, &raw mut status, libc::__WALL | flags) }) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(None),
             Err(error) => return Err(error),
             Ok(0) => return Ok(None),
@@ -213,17 +213,17 @@ impl Tracee {
 
     /// Fills `buffer` from the thread's memory. Fails with `EFAULT` if any part is not mapped.
     pub fn read(self, address: u64, buffer: &mut [u8]) -> io::Result<()> {
-        let [local, remote] = spans(buffer.as_mut_ptr(), address, buffer.len());
+        let [local, remote] = iovec_pair(buffer.as_mut_ptr(), address, buffer.len());
         // SAFETY: in this process, the kernel writes only to `buffer`.
-        let count = check(unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) })?;
+        let count = check_errno(unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) })?;
         require_full_transfer(count, buffer.len())
     }
 
     /// Writes to the thread's memory. Fails with `EFAULT` if any part is not writable.
     pub fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
-        let [local, remote] = spans(bytes.as_ptr().cast_mut(), address, bytes.len());
+        let [local, remote] = iovec_pair(bytes.as_ptr().cast_mut(), address, bytes.len());
         // SAFETY: in this process, the kernel only reads `bytes`.
-        let count = check(unsafe { libc::process_vm_writev(self.0, &local, 1, &remote, 1, 0) })?;
+        let count = check_errno(unsafe { libc::process_vm_writev(self.0, &local, 1, &remote, 1, 0) })?;
         require_full_transfer(count, bytes.len())
     }
 
@@ -235,7 +235,7 @@ impl Tracee {
             word[..chunk.len()].copy_from_slice(chunk);
             let word = u64::from_ne_bytes(word);
             // SAFETY: the address belongs to the other process, and the data is an integer, not a pointer.
-            check(unsafe { libc::ptrace(libc::PTRACE_POKETEXT, self.0, address, word) })?;
+            check_errno(unsafe { libc::ptrace(libc::PTRACE_POKETEXT, self.0, address, word) })?;
         }
         Ok(())
     }
@@ -266,7 +266,7 @@ impl Tracee {
     }
 }
 
-fn spans(local: *mut u8, remote: u64, iov_len: usize) -> [libc::iovec; 2] {
+fn iovec_pair(local: *mut u8, remote: u64, iov_len: usize) -> [libc::iovec; 2] {
     [local.cast(), remote as *mut _].map(|iov_base| libc::iovec { iov_base, iov_len })
 }
 

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::PauseChances;
-use super::points::Point;
+use super::PauseOpportunities;
+use super::points::SyncPoint;
 use crate::platform::arch::TRAP;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
@@ -21,31 +21,31 @@ pub struct Breakpoints {
     has_searched: bool,
     by_address: BTreeMap<u64, Breakpoint>,
     /// The addresses at which the original instruction is in place.
-    disarmed: BTreeSet<u64>,
+    disarmed_addresses: BTreeSet<u64>,
 }
 
 #[derive(Clone, Copy)]
 struct Breakpoint {
-    point: Point,
-    original: [u8; TRAP.len()],
+    point: SyncPoint,
+    original_code: [u8; TRAP.len()],
 }
 
 impl Breakpoints {
     /// Adds a breakpoint, which takes effect at the next call to [`arm`](Breakpoints::arm).
-    fn add(&mut self, tracee: Tracee, address: u64, point: Point) {
+    fn add(&mut self, tracee: Tracee, address: u64, point: SyncPoint) {
         if !self.by_address.contains_key(&address)
-            && let Some(original) = code_at(tracee, address).filter(|code| *code != TRAP)
+            && let Some(original_code) = code_at(tracee, address).filter(|code| *code != TRAP)
         {
             self.by_address
-                .insert(address, Breakpoint { point, original });
-            self.disarmed.insert(address);
+                .insert(address, Breakpoint { point, original_code });
+            self.disarmed_addresses.insert(address);
         }
     }
 
     /// Writes the trap instruction for each disarmed breakpoint, unless its library has been unloaded.
     fn arm(&mut self, tracee: Tracee) {
-        for address in std::mem::take(&mut self.disarmed) {
-            if code_at(tracee, address) == Some(self.by_address[&address].original) {
+        for address in std::mem::take(&mut self.disarmed_addresses) {
+            if code_at(tracee, address) == Some(self.by_address[&address].original_code) {
                 // Ignore errors. A missing trap only means that threads are not paused at this address.
                 let _ = tracee.patch(address, &TRAP);
             }
@@ -66,7 +66,7 @@ impl Guest {
         }
         let tracee = self.thread(id).tracee;
         if !std::mem::replace(&mut self.breakpoints(id).has_searched, true) {
-            let points = self.shared.points.borrow_mut().in_process(tracee);
+            let points = self.shared.points.borrow_mut().find_in_process(tracee);
             for (address, point) in points {
                 self.breakpoints(id).add(tracee, address, point);
             }
@@ -78,7 +78,7 @@ impl Guest {
     pub(in crate::platform) fn handle_breakpoint(
         &mut self,
         id: Id,
-        chances: &mut PauseChances,
+        opportunities: &mut PauseOpportunities,
     ) -> Result<Option<Outcome>, Abort> {
         let tracee = self.thread(id).tracee;
         if self.breakpoints(id).by_address.is_empty() {
@@ -90,16 +90,16 @@ impl Guest {
             return Ok(None);
         };
         let resume = Resume::PassBreakpoint(address);
-        if chances.any_remain() && self.has_other_threads(id) {
+        if opportunities.any_remain() && self.has_other_threads(id) {
             match point {
-                Point::Switch => {
-                    if let Some(pause) = self.pause_at(id, address, chances, resume) {
+                SyncPoint::PauseLocation => {
+                    if let Some(pause) = self.maybe_pause(id, address, opportunities, resume) {
                         return Ok(Some(pause));
                     }
                 }
-                Point::UnlockFunction => {
-                    let caller = registers.return_address(tracee)?;
-                    self.breakpoints(id).add(tracee, caller, Point::Switch);
+                SyncPoint::UnlockFunction => {
+                    let return_address = registers.return_address(tracee)?;
+                    self.breakpoints(id).add(tracee, return_address, SyncPoint::PauseLocation);
                 }
             }
             self.breakpoints(id).arm(tracee);
@@ -111,8 +111,8 @@ impl Guest {
     pub(in crate::platform) fn pass_breakpoint(&mut self, id: Id, address: u64) -> io::Result<()> {
         let tracee = self.thread(id).tracee;
         let breakpoints = self.breakpoints(id);
-        tracee.patch(address, &breakpoints.by_address[&address].original)?;
-        breakpoints.disarmed.insert(address);
+        tracee.patch(address, &breakpoints.by_address[&address].original_code)?;
+        breakpoints.disarmed_addresses.insert(address);
         tracee.set_registers(tracee.registers()?.with_jump_to(address))
     }
 

@@ -24,7 +24,7 @@ use super::thread::{Id, Outcome, Resume};
 /// Upper bounds for the length of a pause. Each pause uses a randomly chosen bound. The short bounds reorder threads at
 /// little cost. The long bound exceeds both the gap between requests at low rates and the 5 ms after which Python
 /// forces a thread to release the GIL. Longer pauses would come close to typical application timeouts.
-const MAX_LENGTHS: [Duration; 3] = [
+const DURATION_BOUNDS: [Duration; 3] = [
     Duration::from_micros(200),
     Duration::from_millis(2),
     Duration::from_millis(20),
@@ -33,7 +33,7 @@ const MAX_LENGTHS: [Duration; 3] = [
 /// A thread is paused at a given code location with probability 1/N. N is sampled from these values for each location
 /// and virtual second. If the probability were the same everywhere, pauses early in a handler would use up the time
 /// available for later ones.
-const ODDS: [u32; 3] = [2, 8, 32];
+const PAUSE_ODDS: [u32; 3] = [2, 8, 32];
 
 /// Pauses are rate-limited by a debt, which decreases as virtual time passes. Each pause adds this multiple of its
 /// length to the debt. Even if every paused thread holds a lock, the guest can therefore run three quarters of the
@@ -46,7 +46,7 @@ const MAX_DEBT: Duration = Duration::from_millis(20);
 
 /// The maximum number of pause opportunities per time slice. Each opportunity costs a ptrace stop, so without a limit,
 /// a loop around a lock would be a thousand times slower. A typical message handler has about twenty opportunities.
-const CHANCES_PER_TURN: u32 = 64;
+const MAX_OPPORTUNITIES_PER_SLICE: u32 = 64;
 
 /// The state of a guest whose threads may be paused.
 pub struct Preemption {
@@ -81,24 +81,24 @@ pub struct Pause {
 
 impl Pause {
     /// Returns whether the pause lasts until `now` or longer.
-    fn includes(&self, now: Duration) -> bool {
+    fn is_active_at(&self, now: Duration) -> bool {
         self.end >= now
     }
 }
 
 /// The number of pause opportunities that remain in the running thread's time slice.
-pub struct PauseChances(u32);
+pub struct PauseOpportunities(u32);
 
-impl PauseChances {
+impl PauseOpportunities {
     pub fn any_remain(&self) -> bool {
         self.0 > 0
     }
 
     /// Consumes one opportunity. Returns `false` if none was left.
-    fn take(&mut self) -> bool {
-        let had_chance = self.any_remain();
+    fn try_consume(&mut self) -> bool {
+        let had_opportunity = self.any_remain();
         self.0 = self.0.saturating_sub(1);
-        had_chance
+        had_opportunity
     }
 }
 
@@ -112,50 +112,50 @@ impl Guest {
 
     /// Returns the number of pause opportunities for a time slice that begins now. A slice that begins inside a spin
     /// loop has none, because the thread would pass different breakpoints in different runs.
-    pub(super) fn chances(&self, resume: Resume) -> PauseChances {
+    pub(super) fn pause_opportunities(&self, resume: Resume) -> PauseOpportunities {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
                 && preemption.debt_end <= self.clock.now() + MAX_DEBT
                 && self.threads.len() > 1
                 && !matches!(resume, Resume::Spin)
         });
-        PauseChances(if may_pause { CHANCES_PER_TURN } else { 0 })
+        PauseOpportunities(if may_pause { MAX_OPPORTUNITIES_PER_SLICE } else { 0 })
     }
 
     /// Randomly decides whether to pause a running thread, and returns the pause if so. `location` is any number that
     /// identifies the thread's location, such as an address.
-    pub(super) fn pause_at(
+    pub(super) fn maybe_pause(
         &mut self,
         id: Id,
         location: u64,
-        chances: &mut PauseChances,
+        opportunities: &mut PauseOpportunities,
         resume: Resume,
     ) -> Option<Outcome> {
-        let preemption = self.preemption.as_mut().filter(|_| chances.take())?;
+        let preemption = self.preemption.as_mut().filter(|_| opportunities.try_consume())?;
         // Put the seconds in the highest bits, which addresses do not use.
         let key = preemption.seed ^ location ^ self.clock.now().as_secs().reverse_bits();
         let mut location_rng = Xoshiro256PlusPlus::seed_from_u64(key);
-        let odds = ODDS[location_rng.random_range(0..ODDS.len())];
-        if preemption.avoided_locations.contains(&location) || !self.schedule.random_ratio(1, odds)
+        let odds = PAUSE_ODDS[location_rng.random_range(0..PAUSE_ODDS.len())];
+        if preemption.avoided_locations.contains(&location) || !self.scheduler_rng.random_ratio(1, odds)
         {
             return None;
         }
-        let longest = MAX_LENGTHS[self.schedule.random_range(0..MAX_LENGTHS.len())];
-        let length = self.schedule.random_range(Duration::ZERO..longest);
-        preemption.debt_end = preemption.debt_end.max(self.clock.now()) + DEBT_FACTOR * length;
-        let end = self.clock.expiry(self.clock.after(length));
+        let max_duration = DURATION_BOUNDS[self.scheduler_rng.random_range(0..DURATION_BOUNDS.len())];
+        let duration = self.scheduler_rng.random_range(Duration::ZERO..max_duration);
+        preemption.debt_end = preemption.debt_end.max(self.clock.now()) + DEBT_FACTOR * duration;
+        let end = self.clock.expiry(self.clock.after(duration));
         self.thread(id).pause = Some(Pause { location, end });
-        Some(self.delay(length, resume))
+        Some(self.delay_thread(duration, resume))
     }
 
     /// Removes the threads whose pause ends at this instant from `runnable`, unless no other thread can run.
     ///
     /// If a thread is paused while holding an interpreter's global lock, it releases the lock only after the pause.
     /// Without this rule, the thread would reacquire the lock before any other thread had made much progress.
-    pub(super) fn let_others_overtake(&self, runnable: &mut Vec<(Id, Resume)>) {
+    pub(super) fn deprioritize_paused_threads(&self, runnable: &mut Vec<(Id, Resume)>) {
         let was_not_paused = |(id, _): &(Id, Resume)| {
             let pause = self.threads[id].pause;
-            !pause.is_some_and(|pause| pause.includes(self.clock.now()))
+            !pause.is_some_and(|pause| pause.is_active_at(self.clock.now()))
         };
         if self.preemption.is_some() && runnable.iter().any(was_not_paused) {
             runnable.retain(was_not_paused);
@@ -163,10 +163,10 @@ impl Guest {
     }
 
     /// Returns the pauses that are still in progress or end at this instant.
-    fn pauses(&self) -> impl Iterator<Item = Pause> {
+    fn active_pauses(&self) -> impl Iterator<Item = Pause> {
         self.threads
             .values()
             .filter_map(|thread| thread.pause)
-            .filter(|pause| pause.includes(self.clock.now()))
+            .filter(|pause| pause.is_active_at(self.clock.now()))
     }
 }

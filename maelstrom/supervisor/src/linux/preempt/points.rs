@@ -29,35 +29,35 @@ const UNLOCK_FUNCTIONS: [&str; 6] = [
 const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-", "libpthread", "ld-musl"];
 
 #[derive(Clone, Copy)]
-pub enum Point {
+pub enum SyncPoint {
     /// A thread may be paused before this instruction.
-    Switch,
+    PauseLocation,
     /// One of the [`UNLOCK_FUNCTIONS`] begins here. A thread may be paused at the function's return address.
     UnlockFunction,
 }
 
 /// A cache of the synchronization points in each file, with their file offsets.
 #[derive(Default)]
-pub struct Points(BTreeMap<Version, Vec<(u64, Point)>>);
+pub struct SyncPointCache(BTreeMap<FileVersion, Vec<(u64, SyncPoint)>>);
 
 /// Identifies the contents of a file, which the user may rebuild while a guest runs.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Version {
+struct FileVersion {
     device: u64,
     inode: u64,
     modified: (i64, i64),
 }
 
-impl Points {
+impl SyncPointCache {
     /// Returns the synchronization points in a process's executable and C library, with their addresses.
-    pub fn in_process(&mut self, Tracee(id): Tracee) -> Vec<(u64, Point)> {
+    pub fn find_in_process(&mut self, Tracee(id): Tracee) -> Vec<(u64, SyncPoint)> {
         let link = format!("/proc/{id}/exe");
         let program = fs::read_link(&link).unwrap_or_default();
         let maps = fs::read(format!("/proc/{id}/maps")).unwrap_or_default();
         let mut points = Vec::new();
         for mapping in String::from_utf8_lossy(&maps)
             .lines()
-            .filter_map(code_mapping)
+            .filter_map(parse_code_mapping)
         {
             let path = if mapping.path == program {
                 // The `exe` link can be opened even if the executable has been deleted or replaced.
@@ -67,30 +67,30 @@ impl Points {
             } else {
                 continue;
             };
-            let in_mapping = |(offset, point): &(u64, Point)| {
+            let to_mapped_address = |(offset, point): &(u64, SyncPoint)| {
                 let address = mapping.addresses.start + offset.checked_sub(mapping.offset)?;
                 (address < mapping.addresses.end).then_some((address, *point))
             };
             points.extend(
-                self.in_file(path)
+                self.find_in_file(path)
                     .into_iter()
                     .flatten()
-                    .filter_map(in_mapping),
+                    .filter_map(to_mapped_address),
             );
         }
         points
     }
 
-    fn in_file(&mut self, path: &Path) -> Option<&[(u64, Point)]> {
+    fn find_in_file(&mut self, path: &Path) -> Option<&[(u64, SyncPoint)]> {
         let file = File::open(path).ok()?;
-        let status = file.metadata().ok()?;
-        let version = Version {
-            device: status.dev(),
-            inode: status.ino(),
-            modified: (status.mtime(), status.mtime_nsec()),
+        let metadata = file.metadata().ok()?;
+        let version = FileVersion {
+            device: metadata.dev(),
+            inode: metadata.ino(),
+            modified: (metadata.mtime(), metadata.mtime_nsec()),
         };
-        let search = || Binary::open(file).map(search).unwrap_or_default();
-        Some(self.0.entry(version).or_insert_with(search))
+        let scan_file = || Binary::open(file).map(find_sync_points).unwrap_or_default();
+        Some(self.0.entry(version).or_insert_with(scan_file))
     }
 }
 
@@ -102,14 +102,14 @@ struct Mapping<'a> {
 }
 
 /// Parses a line of `/proc/PID/maps`. Returns `None` unless the line describes code that is mapped from a file.
-fn code_mapping(line: &str) -> Option<Mapping<'_>> {
-    let number = |digits| u64::from_str_radix(digits, 16).ok();
+fn parse_code_mapping(line: &str) -> Option<Mapping<'_>> {
+    let parse_hex = |digits| u64::from_str_radix(digits, 16).ok();
     let mut fields = line.split(' ');
     let (start, end) = fields.next()?.split_once('-')?;
     fields.next().filter(|permissions| *permissions == "r-xp")?;
     Some(Mapping {
-        addresses: number(start)?..number(end)?,
-        offset: number(fields.next()?)?,
+        addresses: parse_hex(start)?..parse_hex(end)?,
+        offset: parse_hex(fields.next()?)?,
         path: Path::new(&line[line.find('/')?..]),
     })
 }
@@ -120,13 +120,13 @@ fn is_c_library(path: &Path) -> bool {
 }
 
 /// Returns the synchronization points in an executable or a library, with their file offsets.
-fn search(mut binary: Binary) -> Vec<(u64, Point)> {
-    let switches = go_switches(&mut binary).or_else(|| rust_switches(&mut binary));
-    let (addresses, point) = match switches {
-        Some(addresses) => (addresses, Point::Switch),
+fn find_sync_points(mut binary: Binary) -> Vec<(u64, SyncPoint)> {
+    let pause_addresses = go_pause_addresses(&mut binary).or_else(|| rust_pause_addresses(&mut binary));
+    let (addresses, point) = match pause_addresses {
+        Some(addresses) => (addresses, SyncPoint::PauseLocation),
         None => (
             binary.functions_named(&UNLOCK_FUNCTIONS),
-            Point::UnlockFunction,
+            SyncPoint::UnlockFunction,
         ),
     };
     let offset_of = |address| Some((binary.file_offset(address)?, point));
@@ -134,20 +134,20 @@ fn search(mut binary: Binary) -> Vec<(u64, Point)> {
 }
 
 /// Returns the addresses at which a goroutine may be paused, or `None` if this is not a Go program.
-fn go_switches(binary: &mut Binary) -> Option<Vec<u64>> {
+fn go_pause_addresses(binary: &mut Binary) -> Option<Vec<u64>> {
     let functions = go::list(binary)?;
-    let entries = functions.iter().filter(|function| function.synchronizes());
+    let sync_functions = functions.iter().filter(|function| function.is_sync_function());
     let user_functions = functions.iter().filter(|function| !function.is_internal());
-    let mut switches =
+    let mut pause_addresses =
         points_around_atomics(binary, user_functions.map(|function| function.code.clone()))?;
-    switches.extend(entries.map(|function| function.code.start));
-    Some(switches)
+    pause_addresses.extend(sync_functions.map(|function| function.code.start));
+    Some(pause_addresses)
 }
 
 /// Returns the addresses at which a thread may be paused, or `None` if this is not a Rust program.
-fn rust_switches(binary: &mut Binary) -> Option<Vec<u64>> {
-    let (_, compilers) = binary.section(".comment")?;
-    if !String::from_utf8_lossy(compilers).contains("rustc") {
+fn rust_pause_addresses(binary: &mut Binary) -> Option<Vec<u64>> {
+    let (_, compiler_versions) = binary.section(".comment")?;
+    if !String::from_utf8_lossy(compiler_versions).contains("rustc") {
         return None;
     }
     let functions = binary.unwindable_functions()?;
@@ -160,10 +160,10 @@ fn points_around_atomics(
     functions: impl Iterator<Item = Range<u64>>,
 ) -> Option<Vec<u64>> {
     let (start, text) = binary.section(".text")?;
-    let in_function = |function: Range<u64>| {
-        let [from, to] = [function.start, function.end].map(|it| it.wrapping_sub(start) as usize);
+    let addresses_in_function = |function: Range<u64>| {
+        let [from, to] = [function.start, function.end].map(|address| address.wrapping_sub(start) as usize);
         let offsets = arch::points_around_atomics(text.get(from..to)?)?.into_iter();
         Some(offsets.map(move |offset| function.start + offset as u64))
     };
-    Some(functions.filter_map(in_function).flatten().collect())
+    Some(functions.filter_map(addresses_in_function).flatten().collect())
 }

@@ -10,48 +10,48 @@ use crate::platform::clock::RESOLUTION;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Outcome, Resume, State, Thread};
 
-/// A thread is considered to be spinning if this many of its last [`SAMPLES`] samples are equal. A spin loop has only a
-/// few instructions, so equal samples are likely. An interpreter's loop can also repeat a state, but it has hundreds of
-/// instructions.
-const EQUAL_SAMPLES: usize = 4;
-const SAMPLES: usize = 8;
+/// A thread is considered to be spinning if this many of its last [`SAMPLE_WINDOW`] samples are equal. A spin loop has
+/// only a few instructions, so equal samples are likely. An interpreter's loop can also repeat a state, but it has
+/// hundreds of instructions.
+const MIN_EQUAL_SAMPLES: usize = 4;
+const SAMPLE_WINDOW: usize = 8;
 
 /// The registers of the running thread, sampled at each watchdog interrupt.
 #[derive(Default)]
-pub struct Samples(Vec<Registers>);
+pub struct RegisterSamples(Vec<Registers>);
 
-impl Samples {
+impl RegisterSamples {
     /// Adds a sample, and returns whether the thread is spinning.
     pub fn add_and_detect_spin(&mut self, registers: Registers) -> bool {
         self.0.push(registers);
-        let recent = self.0.iter().rev().take(SAMPLES);
-        recent.filter(|sample| **sample == registers).count() >= EQUAL_SAMPLES
+        let recent = self.0.iter().rev().take(SAMPLE_WINDOW);
+        recent.filter(|sample| **sample == registers).count() >= MIN_EQUAL_SAMPLES
     }
 }
 
 impl Guest {
     /// Enables spin detection for a thread's time slice if the thread could be waiting for a preempted thread.
     pub(in crate::platform) fn watch_for_spins(&self, id: Id) {
-        if self.preemption.as_ref().is_some_and(|it| it.has_begun) {
-            let is_ready = |(other, thread): (&Id, &Thread)| {
+        if self.preemption.as_ref().is_some_and(|preemption| preemption.has_begun) {
+            let is_other_ready_thread = |(other, thread): (&Id, &Thread)| {
                 *other != id && matches!(thread.state, State::Ready(_))
             };
             let may_be_blocked =
-                self.pauses().next().is_some() || self.threads.iter().any(is_ready);
-            self.shared.watchdog.sample_computation(may_be_blocked);
+                self.active_pauses().next().is_some() || self.threads.iter().any(is_other_ready_thread);
+            self.shared.watchdog.set_computing_alarm_enabled(may_be_blocked);
         }
     }
 
     /// Blocks a spinning thread until the paused threads have run. Detecting a spin takes 0.1 s of real time, so
     /// threads are never paused at those locations again.
-    pub(in crate::platform) fn wait_out_pauses(&mut self) -> Outcome {
-        let pauses: Vec<Pause> = self.pauses().collect();
+    pub(in crate::platform) fn wait_for_paused_threads(&mut self) -> Outcome {
+        let pauses: Vec<Pause> = self.active_pauses().collect();
         if let Some(preemption) = &mut self.preemption {
             preemption
                 .avoided_locations
-                .extend(pauses.iter().map(|it| it.location));
+                .extend(pauses.iter().map(|pause| pause.location));
         }
-        let longest = pauses.iter().map(|it| it.end - self.clock.now()).max();
-        self.delay(longest.unwrap_or_default() + RESOLUTION, Resume::Spin)
+        let longest_remaining = pauses.iter().map(|pause| pause.end - self.clock.now()).max();
+        self.delay_thread(longest_remaining.unwrap_or_default() + RESOLUTION, Resume::Spin)
     }
 }

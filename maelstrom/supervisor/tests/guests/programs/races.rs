@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 static COUNTER: Mutex<u32> = Mutex::new(0);
 
-fn answer(is_racy: bool) {
+fn reply(is_racy: bool) {
     let mut counter = COUNTER.lock().unwrap();
     let number = *counter + 1;
     if is_racy {
@@ -21,6 +21,6 @@ fn main() {
     let is_racy = std::env::args().any(|argument| argument == "two-sections");
     println!("ready");
     for _ in std::io::stdin().lines() {
-        std::thread::spawn(move || answer(is_racy));
+        std::thread::spawn(move || reply(is_racy));
     }
 }
