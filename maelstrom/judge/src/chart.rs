@@ -1,5 +1,4 @@
-//! Charts as data: a checker describes what a chart shows, and the report draws all charts in one
-//! style.
+//! Data types that describe charts. Checkers provide the data, and the report renders all charts in a uniform style.
 
 use std::time::Duration;
 
@@ -15,10 +14,10 @@ pub enum Chart {
         unit: String,
         /// The lines.
         series: Vec<Series>,
-        /// Moments to mark.
+        /// The points in time to highlight.
         marks: Vec<Mark>,
     },
-    /// Intervals over time, with one row per name, for example the terms of each leader.
+    /// Time intervals, grouped into rows. For example, each row can show the terms of one leader.
     Spans {
         /// The title.
         title: String,
@@ -36,44 +35,44 @@ pub enum Chart {
     },
 }
 
-/// A line of a [`Chart::Lines`].
+/// One line in a [`Chart::Lines`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Series {
     /// The name in the legend.
     pub name: String,
-    /// Points, ordered by time since the run's origin.
+    /// The points in time order. Times are relative to the start of the run.
     pub points: Vec<(Duration, f64)>,
     /// Whether a value holds until the next point (a step chart), like an inventory level.
     pub stepped: bool,
 }
 
-/// A moment that a chart marks.
+/// A point in time that is highlighted in a chart.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Mark {
-    /// Time since the run's origin.
+    /// The time since the start of the run.
     pub at: Duration,
-    /// What happened, in a few words.
+    /// A short description of the event.
     pub label: String,
     /// The index of the related operation, if there is one.
     pub operation: Option<usize>,
 }
 
-/// An interval of a [`Chart::Spans`].
+/// One interval in a [`Chart::Spans`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Span {
-    /// The row, such as the name of a node.
+    /// The label of the interval's row, such as a node name.
     pub row: String,
     /// The label of the interval, such as `term 7`.
     pub label: String,
-    /// The start time, relative to the run's origin.
+    /// The start time, relative to the start of the run.
     pub from: Duration,
-    /// The end time, relative to the run's origin.
+    /// The end time, relative to the start of the run.
     pub to: Duration,
     /// Whether the interval is part of an anomaly.
     pub wrong: bool,
 }
 
-/// Samples of one group.
+/// One group of samples in a [`Chart::Distribution`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Group {
     /// The name in the legend.

@@ -1,9 +1,9 @@
 //! Checkers that turn a history of concurrent operations into a verdict.
 //!
-//! A [`history`] records the requests and responses of clients. The [`check`]ers decide whether a
-//! correct system could have produced those responses. If not, they name the operations that prove
-//! it. They depend on neither a network nor a clock, so a history can come from Maelstrom, from
-//! Jepsen, or from your own test.
+//! A [`history`] records the requests and responses of clients. The checkers in [`check`] decide whether a correct
+//! system could have produced those responses. If not, they report the operations that prove the violation. The
+//! checkers need neither a network nor a clock, so a history can come from Maelstrom, from Jepsen, or from your own
+//! test.
 //!
 //! # In a test
 //!
@@ -38,10 +38,9 @@
 //!
 //! # Files
 //!
-//! [`history::read_file`] reads the EDN or JSON histories of Jepsen and other tools.
-//! [`check::models`] checks them against a named model, such as `register`, `queue` or
-//! `list-append`, as `eddy check` does. Each checker is also available as a function that returns
-//! its detailed results.
+//! [`history::read_file`] reads the EDN or JSON histories of Jepsen and other tools. [`check::models`] checks a history
+//! against a named model, such as `register`, `queue` or `list-append`, as `eddy check` does. Each checker is also
+//! available as a function that returns its detailed results.
 //!
 //! Values are represented as [`edn`], the format of Maelstrom's files.
 

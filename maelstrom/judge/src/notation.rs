@@ -1,4 +1,4 @@
-//! Histories in a compact notation, for tests of checkers.
+//! A compact notation for writing histories in checker tests.
 
 use crate::edn::{self, Value};
 use crate::history::{History, Operation, read_edn};
@@ -12,7 +12,7 @@ use crate::history::{History, Operation, read_edn};
 /// 1 invoke read nil :final? true
 /// ```
 ///
-/// Entry *i* happens at 10·*i* ms, unless it has a `:time` (in nanoseconds).
+/// Unless an entry has an explicit `:time` in nanoseconds, its time is 10 ms times its zero-based position.
 pub fn history(text: &str) -> History {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     let maps: Vec<String> = lines

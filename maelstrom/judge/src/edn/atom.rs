@@ -13,7 +13,7 @@ pub(super) fn lenient_constant(token: &str) -> Value {
     }
 }
 
-/// Returns whether a token begins like a number.
+/// Returns whether a token starts with a digit, after any sign.
 pub(super) fn looks_numeric(token: &str) -> bool {
     token
         .trim_start_matches(['+', '-'])

@@ -1,9 +1,8 @@
-//! A compact representation of values, in eight bytes each.
+//! A compact representation that stores each value in eight bytes.
 //!
-//! A history of a million operations has millions of values, and nearly all of them are numbers,
-//! names and short lists. A [`Cell`] stores an integer inline, a string as an interned ID, and a
-//! list as a range of one shared vector of cells. A value therefore needs no allocation, and names
-//! are compared as integers.
+//! A history with a million operations contains millions of values, nearly all of which are numbers, names or short
+//! lists. A [`Cell`] stores an integer inline, a string as an interned ID, and a list as a range in one shared vector
+//! of cells. A value therefore needs no allocation of its own, and names can be compared as integers.
 
 use std::sync::Arc;
 
@@ -11,8 +10,8 @@ use foldhash::HashMap;
 
 use super::{Float, Value};
 
-/// A handle to a value, valid only with the [`Cells`] that created it. Equal cells represent equal
-/// values, but equal lists may have different cells.
+/// A handle to a value, which is valid only with the [`Cells`] arena that created it. Equal cells always represent
+/// equal values. The converse does not hold for lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Cell(u64);
 
@@ -86,6 +85,7 @@ pub(crate) struct Cells {
     elements: Vec<Cell>,
     texts: Vec<Arc<str>>,
     text_numbers: HashMap<Arc<str>, u32>,
+    /// The values that have no compact form, such as maps and floats.
     others: Vec<Value>,
     other_numbers: HashMap<Value, u32>,
 }
@@ -140,7 +140,7 @@ impl Cells {
         Cell::new(if is_vector { VECTOR } else { LIST }, content)
     }
 
-    /// Stores any value as a full `Value`.
+    /// Stores a value as a full `Value`, without compacting it.
     pub fn other(&mut self, value: Value) -> Cell {
         let next = self.others.len() as u32;
         let number = *self.other_numbers.entry(value).or_insert_with_key(|value| {
@@ -170,7 +170,8 @@ impl Cells {
         }
     }
 
-    /// Looks up the existing cell of a value that is not a list.
+    /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. Lists are not
+    /// supported.
     pub fn find(&self, value: &Value) -> Option<Cell> {
         let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_numbers.get(text)?).into()));
         match value {
@@ -222,7 +223,7 @@ impl Cells {
         matches!(cell.tag(), STR | KEYWORD | SYMBOL).then(|| &*self.texts[cell.content()])
     }
 
-    /// Converts an integer, a float without a fraction, or a numeric string to an integer.
+    /// Returns the cell's value as an integer. Also accepts whole-number floats and numeric strings.
     pub fn as_integer(&self, cell: Cell) -> Option<i64> {
         let text = self.as_name(cell).map(str::trim);
         let text = || text?.trim_start_matches(':').parse().ok();
@@ -247,13 +248,14 @@ impl Cells {
         self.elements.len()
     }
 
-    /// Discards the list elements from index `from` on, which invalidates their lists.
+    /// Truncates the stored list elements to the length `from`. Any list cell that refers to a discarded element
+    /// becomes invalid.
     pub fn forget_elements(&mut self, from: usize) {
         self.elements.truncate(from);
     }
 
-    /// Copies all values of `others` into this arena. Returns the mapping from their old cells to
-    /// their new cells.
+    /// Copies all values from the arena `others` into this one. Returns the mapping from their old cells to their new
+    /// cells.
     pub fn append(&mut self, others: &Cells) -> CellMapping {
         let mapping = CellMapping {
             elements: self.elements.len(),

@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-/// A 128-bit integer, stored as two halves. An `i128` is aligned to 16 bytes, which would make a
-/// [`Value`](super::Value) 32 bytes instead of 24.
+/// A 128-bit integer, stored as two halves. A plain `i128` has 16-byte alignment, which would grow
+/// [`Value`](super::Value) from 24 to 32 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Int {
     // The derived ordering requires the signed high half to come first.
@@ -38,8 +38,8 @@ impl fmt::Display for Int {
 /// of any size, and every digit must be preserved.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BigInt {
-    /// The optional minus sign and the digits, without leading zeros. It is a `Box<str>` because a
-    /// [`Value`](super::Value) has only 16 bytes for its payload.
+    /// The optional minus sign and the digits, without leading zeros. This is a `Box<str>` rather than a `String`,
+    /// because a [`Value`](super::Value) has only 16 bytes for its payload.
     text: Box<str>,
 }
 

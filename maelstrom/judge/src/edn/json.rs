@@ -1,9 +1,9 @@
 //! JSON with integers of any size.
 //!
-//! `serde_json` converts integers beyond 64 bits to floats, which loses digits. Its
-//! `arbitrary_precision` feature avoids that, but breaks the tagged enums that nodes use for their
-//! messages. This module therefore parses such an integer into an object with the single field
-//! [`BIG_INTEGER`], and writes that object as an integer again.
+//! `serde_json` converts integers beyond 64 bits to floats, which loses digits. Its `arbitrary_precision` feature
+//! avoids that, but breaks the tagged enums that nodes use for their messages. This module therefore represents such an
+//! integer as an object with the single field [`BIG_INTEGER`], and converts the object back to an integer when writing
+//! JSON.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -15,10 +15,10 @@ use super::{Cells, Notation, Reader, Value};
 /// The field that holds the digits of an integer beyond 64 bits.
 const BIG_INTEGER: &str = "$eddy::integer";
 
-/// The length in bytes up to which an integer literal always fits into 64 bits.
+/// Integer literals up to this length in bytes always fit into 64 bits.
 const SAFE_LENGTH: usize = 19;
 
-/// Parses JSON text and keeps integers of any size.
+/// Parses JSON text without losing the precision of large integers.
 ///
 /// # Errors
 ///
@@ -33,14 +33,14 @@ pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
     Ok(exact.map_or(json, |exact| cells.value(exact).to_json()))
 }
 
-/// Returns whether a text has a run of digits that may not fit into 64 bits.
+/// Returns whether `text` contains a sequence of digits that might not fit into 64 bits.
 fn has_long_number(text: &str) -> bool {
     text.as_bytes()
         .split(|byte| !matches!(byte, b'0'..=b'9' | b'-'))
         .any(|number| number.len() > SAFE_LENGTH)
 }
 
-/// Returns the JSON text of a value from [`parse_json`] or [`Value::to_json`](super::Value::to_json).
+/// Serializes a JSON value that came from [`parse_json`] or [`Value::to_json`](super::Value::to_json).
 pub fn json_text(json: &Json) -> String {
     let mut text = String::new();
     write_json(json, &mut text);
@@ -52,7 +52,7 @@ pub fn is_json_integer(json: &Json) -> bool {
     json.is_i64() || json.is_u64() || big_integer(json).is_some()
 }
 
-/// Returns the digits of an integer beyond 64 bits.
+/// Returns the digits if `json` represents an integer beyond 64 bits.
 pub(super) fn big_integer(json: &Json) -> Option<&str> {
     let fields = json.as_object().filter(|fields| fields.len() == 1)?;
     fields.get(BIG_INTEGER)?.as_str()
@@ -140,13 +140,13 @@ fn key_text(key: &Value) -> Cow<'_, str> {
 }
 
 impl Value {
-    /// Appends the text of [`to_plain_json`](Value::to_plain_json).
+    /// Appends the serialized form of [`to_plain_json`](Value::to_plain_json) to `out`.
     pub(crate) fn write_plain_json(&self, out: &mut String) {
         self.write_like_json(false, out);
     }
 
-    /// Appends the value as JSON. With `human_readable`, adds spaces and omits the quotes around plain
-    /// words.
+    /// Appends the value to `out` as JSON. If `human_readable` is set, adds spaces and omits the quotes around simple
+    /// words, so the result is no longer valid JSON.
     pub(super) fn write_like_json(&self, human_readable: bool, out: &mut String) {
         let (comma, colon) = if human_readable {
             (", ", ": ")

@@ -1,4 +1,4 @@
-//! Maps of values.
+//! The map type of EDN values.
 
 use std::mem;
 use std::slice;
@@ -15,7 +15,7 @@ use super::Value;
 pub struct Map(Arc<[(Value, Value)]>);
 
 impl Map {
-    /// Returns the value of a key.
+    /// Returns the value for `key`.
     pub fn get(&self, key: &Value) -> Option<&Value> {
         let place = self.0.binary_search_by(|(k, _)| k.cmp(key)).ok()?;
         Some(&self.0[place].1)
@@ -51,7 +51,7 @@ impl Map {
         self.0.iter().map(|(_, value)| value)
     }
 
-    /// Sets the value of a key, in linear time.
+    /// Inserts or replaces an entry, in linear time.
     pub fn insert(&mut self, key: Value, value: Value) {
         self.extend([(key, value)]);
     }

@@ -1,9 +1,9 @@
 //! EDN, the data format of Jepsen's histories and results.
 //!
-//! [`Value`] represents both EDN and JSON. A node's JSON is converted to a `Value` when it enters
-//! the history ([`Value::from_json`]). Checkers read it, and reports print it as EDN ([`write`]) or
-//! as JSON ([`Value::to_json`]). As in Maelstrom, integers, floats and strings are never equal to
-//! each other: `1`, `1.0` and `"1"` are three different values.
+//! [`Value`] represents both EDN and JSON. A node's JSON is converted to a `Value` when it is recorded in the history
+//! ([`Value::from_json`]). Checkers inspect these values, and reports print them as EDN (with `Display`) or as JSON
+//! ([`Value::to_json`]). As in Maelstrom, integers, floats and strings are never equal to each other: `1`, `1.0` and
+//! `"1"` are three different values.
 
 mod atom;
 mod cell;
@@ -40,12 +40,12 @@ pub use write::InOrder;
 /// strings, sequences and maps. A list equals a vector with the same elements.
 #[derive(Clone, Debug, Default)]
 pub enum Value {
-    /// `nil`; JSON's `null`.
+    /// `nil`, or `null` in JSON.
     #[default]
     Nil,
     /// `true` and `false`.
     Bool(bool),
-    /// An integer that fits into 128 bits, as hashes and UUIDs do.
+    /// An integer that fits into 128 bits, which is enough for hashes and UUIDs.
     Int(Int),
     /// An integer that does not fit into 128 bits. See [`Value::integer`].
     BigInt(BigInt),
@@ -59,9 +59,9 @@ pub enum Value {
     Symbol(Arc<str>),
     /// `(…)`.
     List(Arc<[Value]>),
-    /// `[…]`; JSON's arrays.
+    /// `[…]`, or an array in JSON.
     Vector(Arc<[Value]>),
-    /// `{…}`; JSON's objects.
+    /// `{…}`, or an object in JSON.
     Map(Map),
     /// `#{…}`.
     Set(Box<BTreeSet<Value>>),
@@ -69,11 +69,11 @@ pub enum Value {
     Tagged(Box<(String, Value)>),
 }
 
-/// Keep `Value` at 24 bytes. Values dominate the memory of a long history, which would grow by a
-/// quarter if each took 32 bytes.
+/// Keeps `Value` at 24 bytes. Values account for most of a long history's memory, which would grow by a quarter if each
+/// value took 32 bytes.
 const _: () = assert!(size_of::<Value>() == 24);
 
-/// A float with a total order, and equality that agrees with it.
+/// A float with a total order and a matching definition of equality.
 #[derive(Clone, Copy, Debug)]
 pub struct Float(pub f64);
 
@@ -215,7 +215,7 @@ impl Value {
         }
     }
 
-    /// Returns the value of a map's entry for the keyword `key`.
+    /// Looks up the keyword `key` in a map.
     pub fn get(&self, key: &str) -> Option<&Value> {
         // Maps are small, so a scan is cheaper than allocating a keyword for a lookup.
         self.as_map()?
@@ -224,8 +224,8 @@ impl Value {
             .map(|(_, v)| v)
     }
 
-    /// Returns the values of a map's entries whose key is one of the space-separated `names`,
-    /// ignoring case.
+    /// Looks up each of the space-separated `names` in a map, ignoring case, and returns the values found in the map's
+    /// order.
     pub(crate) fn fields<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         let is_known = |name: &str| {
             names
@@ -292,7 +292,7 @@ impl Value {
         self.as_json(json::from_digits)
     }
 
-    /// Like `to_json`, but for any JSON writer: integers beyond 64 bits become strings.
+    /// Like `to_json`, but integers beyond 64 bits become strings, so that any JSON serializer can write the result.
     pub fn to_plain_json(&self) -> serde_json::Value {
         self.as_json(serde_json::Value::String)
     }
@@ -343,8 +343,8 @@ impl Value {
 }
 
 impl Ord for Value {
-    /// Orders by type and then by value. Integers and floats are ordered together, so that the
-    /// quantiles 0, 0.5 and 1 ascend. An integer comes before a numerically equal float.
+    /// Orders by type and then by value. Integers and floats are compared numerically with each other, so that quantile
+    /// keys such as 0, 0.5 and 1 sort correctly. An integer comes before a numerically equal float.
     fn cmp(&self, other: &Self) -> Ordering {
         match (self, other) {
             (Value::Bool(a), Value::Bool(b)) => a.cmp(b),

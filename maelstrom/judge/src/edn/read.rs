@@ -32,7 +32,7 @@ impl fmt::Display for ParseError {
 
 impl std::error::Error for ParseError {}
 
-/// Parses a text that contains exactly one value.
+/// Parses text that contains exactly one value.
 pub fn parse(text: &str) -> Result<Value, ParseError> {
     let (mut reader, mut cells) = (Reader::exact(text, Notation::Edn), Cells::default());
     let value = reader.value(&mut cells)?;
@@ -45,7 +45,7 @@ pub fn parse(text: &str) -> Result<Value, ParseError> {
     }
 }
 
-/// Parses all values in a text.
+/// Parses text that contains any number of values.
 pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
     let (mut reader, mut cells) = (Reader::exact(text, Notation::Edn), Cells::default());
     let mut values = Vec::new();
@@ -77,9 +77,9 @@ pub(crate) struct Reader<'t> {
     text: &'t str,
     pub place: Place,
     pub notation: Notation,
-    /// Whether to accept `NIL`, `None`, `True` and similar spellings as constants instead of
-    /// symbols, and to read JSON's `1.0` as the integer 1. Some programs write integers as floats
-    /// if their column has missing values.
+    /// Whether to accept `NIL`, `None`, `True` and similar spellings as constants instead of symbols, and to read
+    /// JSON's `1.0` as the integer 1. Some data tools export an integer column as floats if the column has missing
+    /// values.
     is_lenient: bool,
     depth: usize,
     /// A stack with the elements of all lists and maps that are currently open.
@@ -119,8 +119,8 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// Returns an error for a malformed next value. For JSON, it uses the explanation from
-    /// `serde_json`.
+    /// Returns an error for a malformed value at the current position. For JSON input, the error uses `serde_json`'s
+    /// explanation instead of `message`.
     fn malformed(&self, message: &str) -> ParseError {
         let mut json =
             serde_json::Deserializer::from_str(self.rest()).into_iter::<serde_json::Value>();
@@ -141,8 +141,8 @@ impl<'t> Reader<'t> {
         self.text.as_bytes().get(self.place.at).copied()
     }
 
-    /// Consumes `text` if it comes next, and returns whether it did. `text` must not contain line
-    /// breaks.
+    /// Consumes `text` if the input continues with it, and returns whether it was consumed. `text` must not contain
+    /// line breaks.
     pub fn skip(&mut self, text: &[u8]) -> bool {
         let follows = self.text.as_bytes()[self.place.at..].starts_with(text);
         self.place.at += if follows { text.len() } else { 0 };
@@ -155,8 +155,8 @@ impl<'t> Reader<'t> {
         Some(c)
     }
 
-    /// Skips whitespace, commas, comments and discarded values (`#_ …`), and returns the next byte.
-    /// The common case of at most a comma and a space has a fast path.
+    /// Skips whitespace, commas, comments and discarded values (`#_ …`), and returns the next byte without consuming
+    /// it. There is a fast path for the common case of at most one comma and one space.
     #[inline(always)]
     pub fn next_token(&mut self) -> Result<Option<u8>, ParseError> {
         for _ in 0..3 {
@@ -248,8 +248,8 @@ impl<'t> Reader<'t> {
         value
     }
 
-    /// Pushes values onto `elements` until the closing bracket, and returns the index of the first
-    /// value.
+    /// Reads values up to the closing bracket, and pushes them onto the stack `self.elements`. Returns the stack index
+    /// of the first value.
     fn elements(&mut self, close: u8, cells: &mut Cells) -> Result<usize, ParseError> {
         self.place.at += 1;
         let start = self.elements.len();
@@ -273,7 +273,7 @@ impl<'t> Reader<'t> {
         Ok(start)
     }
 
-    /// Consumes the separator between a key and its value. It is a colon in JSON, and EDN has none.
+    /// Consumes the separator between a key and its value, which is a colon in JSON. EDN has no separator.
     pub fn colon(&mut self) -> Result<(), ParseError> {
         if self.notation == Notation::Json {
             if self.next_token()? != Some(b':') {
@@ -294,7 +294,7 @@ impl<'t> Reader<'t> {
         Ok(list)
     }
 
-    /// Reads the values of a map or set. Nested lists are not kept in `cells`.
+    /// Reads the contents of a map or set as full `Value`s. Nested lists are removed from `cells` afterward.
     fn values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
         let before = cells.elements();
         let start = self.elements(b'}', cells)?;
@@ -397,6 +397,7 @@ impl<'t> Reader<'t> {
         }))
     }
 
+    /// Reads a form that starts with `#`: a set, a tagged value, or a special float such as `##Inf`.
     fn dispatch(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         self.place.at += 1;
         if self.peek() == Some(b'{') {
@@ -472,7 +473,7 @@ impl<'t> Reader<'t> {
     }
 }
 
-/// Parses a short, plain integer at the start of `bytes`, and returns it with its length.
+/// Parses a short decimal integer at the start of `bytes`. Returns its cell and its length in bytes.
 #[inline]
 fn integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     let sign = usize::from(bytes[0] == b'-');

@@ -9,8 +9,8 @@ pub(crate) fn plain(word: &str) -> String {
     letters.flat_map(char::to_lowercase).collect()
 }
 
-/// Looks up a word in a table. Each row has a meaning and its normalized spellings, separated by
-/// spaces.
+/// Looks up `word` in a table, ignoring case and punctuation. Each row holds a result and a space-separated list of its
+/// normalized spellings.
 pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
     let plain = plain(word);
     let found = table
@@ -20,9 +20,9 @@ pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
 }
 
 impl Value {
-    /// Formats the value for use in a sentence. Strings and keywords appear as they are, `nil`
-    /// becomes `nothing`, and an error such as `[:timeout "no reply"]` becomes `timeout: no reply`.
-    /// Other values look like JSON: `{k1: [[3, 7]]}`.
+    /// Formats the value for use in a sentence. Strings and keywords are printed without quotes or colons, `nil`
+    /// becomes `nothing`, and an error such as `[:timeout "no reply"]` becomes `timeout: no reply`. Other values are
+    /// printed in a JSON-like form: `{k1: [[3, 7]]}`.
     pub fn words(&self) -> String {
         match self {
             Value::Nil => "nothing".to_owned(),

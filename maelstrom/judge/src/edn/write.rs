@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter, Write};
 
 use super::{Float, Value};
 
-/// The width of a line in columns. Collections that fit into the rest of their line stay on it.
+/// The maximum line width in columns. A collection is wrapped only if it does not fit into the rest of its line.
 const WIDTH: usize = 80;
 
 impl Display for Value {
@@ -33,8 +33,8 @@ impl Display for InOrder<'_> {
     }
 }
 
-/// Writes a value. If `column` is `None`, the value stays on one line. Otherwise it is the starting
-/// column, and a value that does not fit into the line is wrapped.
+/// Writes a value. If `column` is `None`, the value is written on one line. Otherwise, `column` is the starting column,
+/// and the value is wrapped if it does not fit.
 fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     let column = column.filter(|column| {
         let left = WIDTH.saturating_sub(*column);
@@ -111,7 +111,7 @@ fn space(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     }
 }
 
-/// Writes a float as Java does, which is what readers of Jepsen's files expect.
+/// Writes a float in Java's format, for compatibility with tools that read Jepsen's files.
 fn float(Float(x): Float, out: &mut dyn Write) -> fmt::Result {
     if x.is_nan() {
         out.write_str("##NaN")

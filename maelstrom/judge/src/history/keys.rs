@@ -1,20 +1,20 @@
-//! Normalizes key-value histories whose operations do not have `[key value]` pairs as their values.
+//! Normalizes key-value histories so that each operation's value is a `[key value]` pair.
 
 use std::borrow::Cow;
 
 use super::{History, Operation};
 use crate::edn::Value;
 
-/// The functions of a register or a key-value store.
+/// The operation names (`:f`) that registers and key-value stores use.
 const FUNCTIONS: [&str; 6] = ["read", "write", "cas", "get", "put", "append"];
 
 impl History {
-    /// Returns a copy of the history in which every operation's value is `[key value]`. This
-    /// applies to histories of reads and writes that have their keys in a `key` field, or have no
-    /// keys at all. In the latter case, the only key is `:register`.
+    /// Returns a copy of the history in which every operation's value is `[key value]`. This supports read/write
+    /// histories that store keys in a separate `key` field, and histories without keys. In the latter case, all
+    /// operations get the key `:register`.
     ///
-    /// Returns `None` if the values already contain the keys, or if the operations are inconsistent
-    /// about where their keys are.
+    /// Returns `None` if the values already contain the keys, or if the operations do not all store their keys in the
+    /// same way.
     pub fn with_keys(&self) -> Option<History> {
         let mut have_fields = self
             .pairs()

@@ -1,4 +1,4 @@
-//! The latencies of operations, and quantiles.
+//! Computes operation latencies and their quantiles.
 
 use std::time::Duration;
 
@@ -40,8 +40,8 @@ impl Latencies {
 }
 
 impl History {
-    /// Returns the latencies of the operations that ended ok. If `f` is given, only operations with
-    /// that function count.
+    /// Returns the latencies of successful (`ok`) operations. If `f` is given, only operations with that function name
+    /// are included.
     pub fn ok_latencies(&self, f: Option<&str>) -> Latencies {
         let by_f = self.latencies.iter();
         let by_f = by_f.filter(|(name, _)| f.is_none_or(|f| *name == f));

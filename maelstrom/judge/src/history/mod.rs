@@ -30,8 +30,8 @@ pub use well_formed::NotWellFormed;
 /// The process that performed an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Process {
-    /// A logical client process. A client thread whose operation ends `info` continues as a new
-    /// process.
+    /// A logical client process. As in Jepsen, a client continues under a new process ID after an operation with an
+    /// unknown outcome (`info`).
     Client(u64),
     /// The fault injector.
     Nemesis,
@@ -46,7 +46,7 @@ impl fmt::Display for Process {
     }
 }
 
-/// The kind of an entry of the history.
+/// The kind of a history entry, which Jepsen calls `:type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// The operation begins.
@@ -74,10 +74,10 @@ impl Kind {
 /// One entry of a history: an invocation or a completion.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Operation {
-    /// The index by which explanations refer to the operation. Indices ascend. A recorded run
-    /// counts from 0. A history from a file keeps the file's indices, which may have gaps.
+    /// The index that identifies this entry in explanations. Indices are strictly increasing, and start at 0 in a
+    /// recorded run. A history that is read from a file keeps the file's indices, which may have gaps.
     pub index: usize,
-    /// The time since the run's origin.
+    /// The time since the start of the run.
     pub time: Duration,
     /// `Invoke` for an invocation, or the operation's outcome for a completion.
     pub kind: Kind,
@@ -85,10 +85,9 @@ pub struct Operation {
     pub process: Process,
     /// The function invoked, such as `read`.
     pub f: Cow<'static, str>,
-    /// The argument (of an invocation) or the result (of an `ok`).
+    /// The argument in an invocation, or the result in an `ok` completion.
     pub value: Value,
-    /// The reason why the operation did not end `ok`. It is boxed because most operations have no
-    /// error.
+    /// The reason why the operation did not succeed. It is boxed because most operations have no error.
     pub error: Option<Box<Value>>,
     /// The exception that ended the operation, in Jepsen's format: `{:via [{:type CLASS …} …] …}`.
     pub exception: Option<Box<Value>>,
@@ -109,7 +108,7 @@ impl Operation {
             .any(|(k, v)| k == "final?" && *v == Value::Bool(true))
     }
 
-    /// Returns the class of the exception, by which exceptions are grouped.
+    /// Returns the class name of the outermost exception, which is used to group exceptions.
     pub fn exception_class(&self) -> Option<String> {
         let exception = self.exception.as_ref()?;
         let via = exception
@@ -122,8 +121,8 @@ impl Operation {
     }
 }
 
-/// The history length at which equal values start to share memory. In a shorter history, the cache
-/// would take more memory than the values.
+/// The history length at which values start to be deduplicated. In a shorter history, the cache would take more memory
+/// than the values.
 const SHARING_THRESHOLD: usize = 1000;
 
 /// Every operation of a run, in order.
@@ -137,17 +136,17 @@ pub struct History {
     open: BTreeMap<Process, usize>,
     /// The first violation of well-formedness.
     fault: Option<NotWellFormed>,
-    /// A cache of recent values, which later operations can share.
+    /// A cache of recent values, used to deduplicate later ones.
     recent: Recent,
     /// The time of the latest entry.
     end: Duration,
-    /// The latencies of the ok operations in nanoseconds, by function. They are precomputed because
-    /// every report needs them.
+    /// The latencies of `ok` operations in nanoseconds, grouped by function. They are precomputed because every report
+    /// needs them.
     latencies: BTreeMap<Cow<'static, str>, Vec<u64>>,
 }
 
 impl History {
-    /// Creates a history of these operations, and sets their indices.
+    /// Creates a history from these operations, and assigns their indices.
     pub fn new(operations: impl IntoIterator<Item = Operation>) -> History {
         let mut history = History::default();
         for operation in operations {
@@ -156,21 +155,20 @@ impl History {
         history
     }
 
-    /// Creates a temporary history, in which equal values do not share memory.
+    /// Creates an empty history that does not deduplicate values. This is meant for temporary histories.
     pub(crate) fn short_lived() -> History {
         let mut history = History::default();
         history.recent.is_off = true;
         history
     }
 
-    /// Appends an operation, sets its index to the next one, and pairs it with its invocation.
+    /// Appends an operation, and assigns it the next index. A completion is paired with its invocation.
     pub fn push(&mut self, mut operation: Operation) -> &Operation {
         operation.index = self.next_index();
         self.append(operation)
     }
 
-    /// Appends an operation that already has an index, and pairs it with its invocation. An index
-    /// that does not ascend is replaced by the next free index.
+    /// Like [`push`](History::push), but keeps the operation's index if it is greater than all earlier indices.
     pub fn push_numbered(&mut self, mut operation: Operation) -> &Operation {
         operation.index = operation.index.max(self.next_index());
         self.append(operation)
@@ -185,7 +183,7 @@ impl History {
         if position >= SHARING_THRESHOLD {
             self.recent.share(&mut operation.value);
         }
-        // Nemesis entries are not paired, because both a request and its result are recorded as
+        // Nemesis entries are not paired, because Jepsen records both the invocation and the completion of a fault as
         // `info`.
         let invocation = match operation.process {
             Process::Nemesis => None,
@@ -220,12 +218,12 @@ impl History {
         self.operations.iter()
     }
 
-    /// Returns the entries of clients, in order.
+    /// Returns the client entries in order, skipping those of the nemesis.
     pub fn clients(&self) -> impl DoubleEndedIterator<Item = &Operation> + Clone {
         self.operations.iter().filter(|op| op.is_client())
     }
 
-    /// Returns the invocations of clients, in order, each with its completion if it has one.
+    /// Returns the client invocations in order, each with its completion if it has one.
     pub fn pairs(&self) -> impl Iterator<Item = (&Operation, Option<&Operation>)> {
         let entries = self.operations.iter().zip(&self.counterparts);
         let invocations = entries.filter(|(op, _)| op.is_client() && op.kind == Kind::Invoke);

@@ -11,9 +11,9 @@ use crate::edn::Value;
 /// would find few additional duplicates.
 const SLOTS: usize = 1 << 16;
 
-/// A cache of recent values. A later equal value shares the memory of the cached one. Duplicates
-/// are common, because completions repeat the steps of their invocations, and clients read values
-/// that others wrote or read.
+/// A cache of recent values. When an equal value is added later, it shares the memory of the cached value. Duplicates
+/// are common, because a completion repeats the micro-operations of its invocation, and clients read values that are
+/// already in the history.
 #[derive(Clone, Debug, Default)]
 pub struct Recent {
     /// A direct-mapped table: a value's hash selects its slot, and a collision evicts the old
@@ -31,7 +31,8 @@ impl PartialEq for Recent {
 }
 
 impl Recent {
-    /// Replaces a value and its parts with equal cached values, or caches them if they are new.
+    /// Replaces a value or its nested values with equal ones from the cache. Values that are not found are added to the
+    /// cache.
     pub fn share(&mut self, value: &mut Value) {
         if self.is_off || !is_shareable(value) {
             return;

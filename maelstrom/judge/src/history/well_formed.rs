@@ -4,8 +4,8 @@ use std::fmt;
 
 use super::{History, Kind, Operation};
 
-/// The first operation that makes a history malformed. Such a history proves neither that the
-/// system is correct nor that it is faulty.
+/// An error that identifies the first malformed operation in a history. A malformed history cannot show whether the
+/// system is correct.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NotWellFormed {
@@ -24,10 +24,10 @@ impl fmt::Display for NotWellFormed {
 impl std::error::Error for NotWellFormed {}
 
 impl History {
-    /// Checks that each process does one operation at a time, and that each completion follows its invocation.
+    /// Checks that each process runs one operation at a time, and that each completion follows its invocation.
     ///
-    /// Operations may still be open at the end, and a process may continue after an operation with
-    /// an unknown outcome (`info`). The nemesis's operations are ignored.
+    /// Operations may still be pending at the end of the history, and a process may continue after an operation with an
+    /// unknown outcome (`info`). Nemesis operations are ignored.
     ///
     /// # Errors
     ///
@@ -38,8 +38,8 @@ impl History {
 }
 
 impl NotWellFormed {
-    /// Checks a client's next entry against the invocation that its process has open, and returns
-    /// the violation if there is one.
+    /// Checks whether the entry `next` is allowed, given `open`, the pending invocation of the same process. Returns
+    /// the violation if it is not.
     pub(super) fn between(open: Option<&Operation>, next: &Operation) -> Option<NotWellFormed> {
         let describe =
             |operation: &Operation| format!("operation {} ({})", operation.index, operation.f);

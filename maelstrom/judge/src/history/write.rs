@@ -1,4 +1,4 @@
-//! Writing histories as EDN, as text, and as JSON lines.
+//! Writes histories as EDN, as text, and as JSON Lines.
 
 use std::fmt::{self, Write};
 
@@ -16,7 +16,7 @@ impl Process {
 }
 
 impl Operation {
-    /// Returns the operation as an EDN record, in the format that results use.
+    /// Returns the operation as an EDN record, in the format of Jepsen's results.
     pub fn to_edn(&self) -> Value {
         let fields = [
             ("index", Value::from(self.index)),
@@ -51,8 +51,8 @@ impl Operation {
         line
     }
 
-    /// Appends the operation as one line of `history.edn`, without the line break. It avoids
-    /// copying values, because a saturated run writes tens of thousands of lines per second.
+    /// Appends the operation as one line of `history.edn`, without the line break. This method avoids copying values,
+    /// because a run at maximum throughput writes tens of thousands of lines per second.
     pub fn write_edn(&self, out: &mut String) {
         let (index, time, kind) = (self.index, self.time.as_nanos(), self.kind.name());
         let (process, f, value) = (self.process, &self.f, &self.value);
@@ -86,7 +86,7 @@ impl Operation {
         write().expect("writing to a string cannot fail");
     }
 
-    /// Returns the operation as one line of JSON: readable fields, and the exact EDN in the field `edn`.
+    /// Returns the operation as one line of JSON. The field `edn` additionally holds the operation's exact EDN form.
     pub fn json_line(&self) -> String {
         let mut line = String::new();
         self.write_json(&mut line);
@@ -98,8 +98,8 @@ impl Operation {
         self.write_json_object(true, out);
     }
 
-    /// Appends the operation as one line of `history.jsonl`, without the line break. The line has the field `edn` only
-    /// if the other fields may not be enough to read the operation back exactly, since JSON has no keywords or sets.
+    /// Appends the operation as one line of `history.jsonl`, without the line break. JSON has no keywords or sets, so
+    /// the conversion can lose information. The field `edn` is included only if that might be the case.
     pub fn write_compact_json(&self, out: &mut String) {
         let is_exact = self.process != Process::Nemesis
             && self.optional_fields().next().is_none()
@@ -140,7 +140,7 @@ fn is_exact_in_json(value: &Value) -> bool {
 }
 
 impl History {
-    /// Returns the history with one line per operation, each written by `line`.
+    /// Formats the history with one line per operation, using the function `line` to format each operation.
     pub fn to_lines(&self, line: impl Fn(&Operation) -> String) -> String {
         self.iter().map(|op| line(op) + "\n").collect()
     }

@@ -1,5 +1,5 @@
-//! Compares verdicts on small random histories with the `adya` crate, an independent checker that
-//! uses Elle's method.
+//! Compares Eddy's verdicts on small random histories with those of the `adya` crate, an independent checker that uses
+//! Elle's method.
 
 use adya::{Opts, Valid, Workload};
 use eddy_judge::check::{Analysis, Verdict};
@@ -50,8 +50,8 @@ fn as_json_lines(history: &History) -> String {
     lines.collect()
 }
 
-/// Returns adya's verdict. Maelstrom and Eddy assume that a transaction that reads and then writes
-/// a register replaces the version that it read, so adya is configured to assume the same.
+/// Returns adya's verdict. If a transaction reads a register and then writes it, Maelstrom and Eddy assume that the
+/// write directly follows the version that was read. `wfr_keys` makes adya assume the same.
 fn verdict_of_adya(history: &adya::History, data: Data, model: &str) -> Verdict {
     let options = Opts {
         models: vec![model.to_owned()],

@@ -14,26 +14,27 @@ pub enum Isolation {
     Serial,
     /// Like `Serial`, but read-only transactions see a state that is several commits old.
     Stale,
-    /// Each transaction reads a snapshot from its start, and commits if no other transaction has
-    /// written its keys since.
+    /// Each transaction reads from a snapshot taken when it began. It commits only if no other transaction has since
+    /// written any of the keys that it writes.
     Snapshot,
     /// Each read sees the values committed at that time. Writes take effect at commit.
     ReadCommitted,
-    /// Each step takes effect at once and is visible to all.
+    /// Each micro-operation takes effect immediately, and is visible to all transactions.
     Unisolated,
 }
 
-/// The type of the values.
+/// The type of the value stored under each key.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Data {
     Lists,
     Registers,
 }
 
-/// A step of a transaction: whether it is a read, and its key.
+/// A micro-operation of a transaction, as `(is_read, key)`.
 pub type Step = (bool, u64);
 
-/// All writes to each key, in order, each with its commit number. A register holds the last write.
+/// The stored data. Each key maps to all its writes in order, as `(commit number, value)`. The value of a register is
+/// its last write.
 #[derive(Default)]
 struct State {
     keys: BTreeMap<u64, Vec<(u64, u64)>>,
@@ -63,9 +64,10 @@ impl State {
     }
 }
 
-/// A client, with its transaction if there is one in progress.
+/// A client and its current transaction.
 struct Client {
     process: u64,
+    /// The micro-operations, as `(is_read, key, value)`. Empty if no transaction is in progress.
     txn: Vec<(bool, u64, u64)>,
     /// The number of commits before the transaction began.
     snapshot: u64,
@@ -78,15 +80,15 @@ struct Database {
     data: Data,
     state: State,
     history: History,
-    /// The number of writes to each key in use, including planned ones.
+    /// The number of writes to each key, including writes that have been invoked but not yet applied.
     written: BTreeMap<u64, u64>,
     clients: Vec<Client>,
 }
 
 const CLIENTS: u64 = 5;
 
-/// Runs transactions. `schedule` determines which client performs the next step, and how
-/// transactions end.
+/// Runs the transactions, and returns the history. Each byte of `schedule` selects the client that takes the next step,
+/// and determines whether a finishing transaction has an unknown outcome.
 pub fn run(isolation: Isolation, data: Data, txns: &[Vec<Step>], schedule: &[u8]) -> History {
     let idle = |process| Client {
         process,
@@ -138,7 +140,7 @@ impl Database {
         (client_state.txn, client_state.snapshot) = (txn, self.state.commits);
     }
 
-    /// Performs the next step of a client's transaction, or ends it.
+    /// Executes the next micro-operation of a client's transaction, or finishes the transaction if none remain.
     fn advance(&mut self, client: usize, outcome_sample: u8) {
         let is_atomic = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
         if is_atomic && self.clients[client].step == 0 {

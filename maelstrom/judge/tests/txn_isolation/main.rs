@@ -1,6 +1,6 @@
-//! Runs the transaction checkers against simulated databases with known isolation levels. A checker
-//! must never report an anomaly under the database's own level. In long runs, it must find the
-//! level's anomalies when a stronger level is requested.
+//! Runs the transaction checkers against simulated databases with known isolation levels. When checking for the level
+//! that a database provides, a checker must never report an anomaly. When checking a long run for a stronger level, it
+//! must find the anomalies that the weaker level permits.
 
 mod agreement;
 mod database;
@@ -19,8 +19,8 @@ fn check(data: Data, history: &History, model: &str) -> TxnAnalysis {
     }
 }
 
-/// Asserts that the checker finds nothing that the model forbids. A history without dependencies is
-/// accepted.
+/// Asserts that the checker finds no anomaly that `model` forbids. An empty dependency graph does not count as an
+/// anomaly.
 #[track_caller]
 fn assert_permitted(data: Data, history: &History, model: &str) {
     let analysis = check(data, history, model);
@@ -105,7 +105,7 @@ fn random_workload(txns: usize) -> (Vec<Vec<Step>>, Vec<u8>) {
     (txns, schedule)
 }
 
-/// The anomalies that a level permits are found when a stronger level is requested.
+/// Checking for a stronger level must reveal the anomalies that the database's own level permits.
 #[test]
 fn each_level_is_distinguished_from_the_next() {
     let (txns, schedule) = random_workload(1_000);
@@ -164,8 +164,8 @@ fn each_level_is_distinguished_from_the_next() {
     }
 }
 
-/// The checkers must finish on large histories, both without anomalies and with one strongly
-/// connected component that spans nearly all transactions.
+/// The checkers must finish on large histories. This covers a history without anomalies, and histories in which one
+/// strongly connected component spans nearly all transactions.
 #[test]
 fn hundred_thousand_transactions_get_a_verdict() {
     let (txns, schedule) = random_workload(100_000);
