@@ -38,8 +38,12 @@ impl Binary {
 
     /// Returns the addresses of the functions with these names, whether they are exported or not.
     pub fn functions_named(&mut self, names: &[&str]) -> Vec<u64> {
-        let mut addresses = find_defined_functions(self.0.dynamic_symbol_table().ok().flatten(), names);
-        addresses.extend(find_defined_functions(self.0.symbol_table().ok().flatten(), names));
+        let mut addresses =
+            find_defined_functions(self.0.dynamic_symbol_table().ok().flatten(), names);
+        addresses.extend(find_defined_functions(
+            self.0.symbol_table().ok().flatten(),
+            names,
+        ));
         addresses
     }
 
@@ -56,7 +60,8 @@ impl Binary {
             let fde_address = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
             // A frame description entry begins with its length, its CIE pointer, and the function's start and size.
             let fields = frames.get(fde_address.checked_sub(frames_address)? as usize..)?;
-            let fde_function_start = (fde_address + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
+            let fde_function_start =
+                (fde_address + 8).wrapping_add_signed(i32_at(fields, 8)?.into());
             let size = u64::try_from(i32_at(fields, 12)?).ok()?;
             (fde_function_start == start).then_some(start..start + size)
         };

@@ -62,7 +62,8 @@ impl Budget {
 impl Guest {
     /// Returns an error if the guest has exceeded its CPU budget for the current virtual second.
     pub(super) fn check_budget(&mut self) -> Result<(), Error> {
-        let has_finished_startup = self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
+        let has_finished_startup =
+            self.budget.is_starting && !self.streams.outputs[0].bytes.is_empty();
         if has_finished_startup || self.clock.now() >= self.budget.end {
             self.budget = Budget::new(self.clock.now(), self.shared.max_cpu_time);
         }

@@ -76,7 +76,10 @@ impl Clock {
 
     pub fn advance(&mut self, now: Duration) {
         self.now = self.now.max(now);
-        for (offset, origin) in [(WALL_CLOCK_SHM_OFFSET, self.wall_origin), (MONOTONIC_CLOCK_SHM_OFFSET, MONOTONIC_ORIGIN)] {
+        for (offset, origin) in [
+            (WALL_CLOCK_SHM_OFFSET, self.wall_origin),
+            (MONOTONIC_CLOCK_SHM_OFFSET, MONOTONIC_ORIGIN),
+        ] {
             // Reads may have moved the clock ahead, and it must not go back.
             let reading = nanoseconds(origin + self.now).max(self.memory.load(offset));
             self.memory.store(offset, reading);
@@ -93,17 +96,24 @@ impl Clock {
         };
         if origin != self.wall_origin {
             self.wall_origin = origin;
-            self.memory.store(WALL_CLOCK_SHM_OFFSET, nanoseconds(origin + self.now));
+            self.memory
+                .store(WALL_CLOCK_SHM_OFFSET, nanoseconds(origin + self.now));
         }
     }
 
     /// Reads the clock `id` and advances it by one tick, just like the guest's vDSO replacement.
     pub fn read(&self, id: i32) -> Duration {
-        let offset = if is_wall_clock(id) { WALL_CLOCK_SHM_OFFSET } else { MONOTONIC_CLOCK_SHM_OFFSET };
+        let offset = if is_wall_clock(id) {
+            WALL_CLOCK_SHM_OFFSET
+        } else {
+            MONOTONIC_CLOCK_SHM_OFFSET
+        };
         let reading = self.memory.load(offset).saturating_add(TICK_NANOS);
         self.memory.store(offset, reading);
-        self.memory
-            .store(READS_LEFT_OFFSET, self.memory.load(READS_LEFT_OFFSET).saturating_sub(1));
+        self.memory.store(
+            READS_LEFT_OFFSET,
+            self.memory.load(READS_LEFT_OFFSET).saturating_sub(1),
+        );
         Duration::from_nanos(reading as u64)
     }
 

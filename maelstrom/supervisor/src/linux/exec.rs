@@ -60,9 +60,10 @@ impl Guest {
             let [key, value] = tracee.read_words(entry)?;
             match key {
                 libc::AT_NULL => return Ok(()),
-                libc::AT_RANDOM => {
-                    tracee.write_words(value, [self.entropy_rng.next_u64(), self.entropy_rng.next_u64()])?
-                }
+                libc::AT_RANDOM => tracee.write_words(
+                    value,
+                    [self.entropy_rng.next_u64(), self.entropy_rng.next_u64()],
+                )?,
                 libc::AT_HWCAP2 => {
                     tracee.write_words(entry, [key, value & !arch::HIDDEN_HWCAP2])?
                 }
@@ -107,7 +108,9 @@ impl Guest {
             .is_ok_and(|path| path.to_string_lossy().contains("/libstdc++"))
             .then(|| file_offset(&link, RANDOM_DEVICE_SYMBOL))
             .flatten()
-            .filter(|function_offset| (offset..offset.saturating_add(length)).contains(function_offset));
+            .filter(|function_offset| {
+                (offset..offset.saturating_add(length)).contains(function_offset)
+            });
         let Some(function_offset) = function_offset else {
             return Ok(Outcome::PROCEED);
         };
@@ -216,10 +219,14 @@ impl Injector {
     }
 
     fn finish(self) -> io::Result<()> {
-        self.tracee
-            .patch(self.saved_registers.instruction_pointer(), &self.original_code)?;
-        self.tracee
-            .set_registers(self.saved_registers.with_return(self.saved_registers.result()))?;
+        self.tracee.patch(
+            self.saved_registers.instruction_pointer(),
+            &self.original_code,
+        )?;
+        self.tracee.set_registers(
+            self.saved_registers
+                .with_return(self.saved_registers.result()),
+        )?;
         self.deferred_signals
             .iter()
             .try_for_each(|signal| self.tracee.signal(*signal))

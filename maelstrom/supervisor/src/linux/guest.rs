@@ -78,7 +78,10 @@ impl Guest {
         seed: u64,
         now: Duration,
     ) -> Result<Guest, Error> {
-        let preemption = shared.preemption_enabled.get().then(|| Preemption::new(seed));
+        let preemption = shared
+            .preemption_enabled
+            .get()
+            .then(|| Preemption::new(seed));
         if preemption.is_some() {
             go::use_four_cores(&mut command);
         } else {

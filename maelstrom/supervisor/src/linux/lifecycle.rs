@@ -42,7 +42,8 @@ impl Guest {
 
     /// Handles `clone`.
     pub(super) fn clone_thread(&mut self, id: Id) -> HandlerResult {
-        let (tracee, [flags, _, parent_tid_address, child_tid_address, ..]) = self.tracee_and_arguments(id);
+        let (tracee, [flags, _, parent_tid_address, child_tid_address, ..]) =
+            self.tracee_and_arguments(id);
         let has_flag = |flag: i32| flags as i32 & flag != 0;
         if has_flag(libc::CLONE_UNTRACED | libc::CLONE_PARENT | libc::CLONE_NEWPID) {
             return Err(unsupported_error(format!("clone with the flags {flags:#x}")).into());
@@ -95,7 +96,8 @@ impl Guest {
             ..
         } = *self.thread(id);
         let leader = self.processes[&process].leader;
-        tracee.set_registers(registers.with_call(call, &self.translate_paths(id, call)?.arguments))?;
+        tracee
+            .set_registers(registers.with_call(call, &self.translate_paths(id, call)?.arguments))?;
         tracee.resume_to_call(0)?;
         let stop = if self.threads_of(process).len() == 1 {
             self.next_stop(tracee)?
@@ -204,7 +206,11 @@ impl Guest {
             }
         }
 
-        let Some(parent) = self.processes.get(&process).map(|exited_process| exited_process.parent) else {
+        let Some(parent) = self
+            .processes
+            .get(&process)
+            .map(|exited_process| exited_process.parent)
+        else {
             return;
         };
         if !self.processes.contains_key(&parent) {

@@ -54,7 +54,8 @@ impl Supervisor {
     pub fn new(max_cpu_time: Duration) -> Result<Supervisor, Error> {
         // Start the watchdog thread first, so that it does not inherit this thread's CPU affinity.
         let watchdog = Watchdog::start(max_cpu_time).map_err(system_error("start its watchdog"))?;
-        let _pin = PinGuard::to_least_used_core().map_err(system_error("pin its thread to a core"))?;
+        let _pin =
+            PinGuard::to_least_used_core().map_err(system_error("pin its thread to a core"))?;
         Ok(Supervisor(Rc::new(SharedState {
             watchdog,
             max_cpu_time,

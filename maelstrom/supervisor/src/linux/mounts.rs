@@ -82,7 +82,10 @@ impl Mounts {
         let real_path = real_path.canonicalize()?;
         self.register_existing_files(&real_path)?;
         let guest_path = guest_path.to_owned();
-        self.mounts.push(Mount { guest_path, real_path });
+        self.mounts.push(Mount {
+            guest_path,
+            real_path,
+        });
         Ok(())
     }
 
@@ -103,7 +106,8 @@ impl Mounts {
     /// yet.
     pub fn redirect_temporary_file(&mut self, path: &Path) {
         if path.parent() == Some(Path::new(TMP)) && path.symlink_metadata().is_err() {
-            self.redirected_names.extend(path.file_name().map(OsStr::to_owned));
+            self.redirected_names
+                .extend(path.file_name().map(OsStr::to_owned));
         }
     }
 

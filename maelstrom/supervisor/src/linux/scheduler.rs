@@ -11,13 +11,15 @@ use syscalls::Sysno;
 
 use super::clock::RESOLUTION;
 use super::descriptor::poll_now;
-use super::system_error;
 use super::go::poller::Poller;
 use super::guest::Guest;
 use super::kernel::tracee::{Stop, Tracee};
 use super::preempt::PauseOpportunities;
 use super::preempt::spins::RegisterSamples;
-use super::thread::{Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, State, Thread, Wait};
+use super::system_error;
+use super::thread::{
+    Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, State, Thread, Wait,
+};
 use super::watchdog::Alarm;
 use crate::Error;
 
@@ -73,12 +75,16 @@ impl Guest {
         self.fire_timers()?;
         let initial_output_len = self.streams.buffered_output_len();
         for switches in 0.. {
-            let mut runnable = self.runnable_threads().map_err(system_error("poll descriptors"))?;
+            let mut runnable = self
+                .runnable_threads()
+                .map_err(system_error("poll descriptors"))?;
             if runnable.is_empty() || self.exit_status.is_some() {
                 self.consecutive_suspensions = 0;
                 break;
             }
-            if switches == MAX_SWITCHES || self.streams.buffered_output_len() - initial_output_len > MAX_OUTPUT_BYTES {
+            if switches == MAX_SWITCHES
+                || self.streams.buffered_output_len() - initial_output_len > MAX_OUTPUT_BYTES
+            {
                 let duration = RESOLUTION * (1 << self.consecutive_suspensions.min(16));
                 self.pending_wake = Some(self.clock.now() + duration.min(MAX_SUSPENSION));
                 self.consecutive_suspensions += 1;
@@ -136,11 +142,19 @@ impl Guest {
     fn poll_files(&mut self) -> io::Result<Vec<Id>> {
         let outputs = &self.streams.outputs;
         let mut files = Vec::with_capacity(8);
-        files.extend(outputs.iter().map(|output| PollFd::new(&output.pipe, PollFlags::IN)));
+        files.extend(
+            outputs
+                .iter()
+                .map(|output| PollFd::new(&output.pipe, PollFlags::IN)),
+        );
         let mut waiter_ids = Vec::new();
         for (id, thread) in &self.threads {
             if let Some(Event::Files(awaited_files)) = thread.wait().map(|wait| &wait.event) {
-                files.extend(awaited_files.iter().map(|(file, events)| PollFd::new(file, *events)));
+                files.extend(
+                    awaited_files
+                        .iter()
+                        .map(|(file, events)| PollFd::new(file, *events)),
+                );
                 waiter_ids.extend(awaited_files.iter().map(|_| *id));
             }
         }
@@ -148,7 +162,11 @@ impl Guest {
 
         let has_output = [0, 1].map(|index| files[index].revents().contains(PollFlags::IN));
         let mut results = files[outputs.len()..].iter();
-        waiter_ids.retain(|_| results.next().is_some_and(|file| !file.revents().is_empty()));
+        waiter_ids.retain(|_| {
+            results
+                .next()
+                .is_some_and(|file| !file.revents().is_empty())
+        });
         let mut was_drained = false;
         for (output, has_output) in self.streams.outputs.iter_mut().zip(has_output) {
             if has_output {
@@ -216,7 +234,12 @@ impl Guest {
     }
 
     /// Resumes a thread, and handles its next ptrace stop.
-    fn run_to_next_stop(&mut self, id: Id, resume: Resume, time_slice: &mut TimeSlice) -> HandlerResult {
+    fn run_to_next_stop(
+        &mut self,
+        id: Id,
+        resume: Resume,
+        time_slice: &mut TimeSlice,
+    ) -> HandlerResult {
         let thread = self.thread(id);
         let (tracee, process, registers) = (thread.tracee, thread.process, thread.registers);
         match resume {
@@ -248,7 +271,10 @@ impl Guest {
             if time_slice.yields_at_write
                 || time_slice.has_filled_pipe
                 || time_slice.opportunities.any_remain()
-                || self.poller.as_ref().is_some_and(Poller::must_trace_all_calls)
+                || self
+                    .poller
+                    .as_ref()
+                    .is_some_and(Poller::must_trace_all_calls)
             {
                 tracee.resume_to_call(signal)?;
             } else {
@@ -281,8 +307,12 @@ impl Guest {
                 Stop::Call => {
                     // The bitwise complement distinguishes this location from the one before the write.
                     if let Some(stream) = time_slice.pending_write.take()
-                        && let Some(pause) =
-                            self.maybe_pause(id, !stream, &mut time_slice.opportunities, Resume::Proceed)
+                        && let Some(pause) = self.maybe_pause(
+                            id,
+                            !stream,
+                            &mut time_slice.opportunities,
+                            Resume::Proceed,
+                        )
                     {
                         return Ok(pause);
                     }
@@ -303,13 +333,20 @@ impl Guest {
     /// Decides whether the time slice ends before a write to a standard stream, and returns the outcome if so. The
     /// decision does not depend on the pipe capacity, because the pipes fill up long before [`MAX_OUTPUT_BYTES`] is
     /// reached.
-    fn check_yield_before_write(&mut self, id: Id, stream: u64, time_slice: &mut TimeSlice) -> Option<Outcome> {
+    fn check_yield_before_write(
+        &mut self,
+        id: Id,
+        stream: u64,
+        time_slice: &mut TimeSlice,
+    ) -> Option<Outcome> {
         // Drain the pipes first. A write to a full pipe is restarted, so the thread could be paused twice at the same
         // write.
         if time_slice.has_filled_pipe || time_slice.opportunities.any_remain() {
             self.streams.drain();
         }
-        if time_slice.yields_at_write || self.streams.buffered_output_len() - time_slice.initial_output_len > MAX_OUTPUT_BYTES {
+        if time_slice.yields_at_write
+            || self.streams.buffered_output_len() - time_slice.initial_output_len > MAX_OUTPUT_BYTES
+        {
             return Some(Outcome::Yield(Resume::Proceed));
         }
         time_slice.pending_write = time_slice.opportunities.any_remain().then_some(stream);
@@ -360,7 +397,12 @@ impl Guest {
 
     /// Executes `call` in place of the thread's current system call, and returns the result. `call` must not block.
     /// Afterward, the thread must be resumed with `Resume::Return` or `Resume::Restart`.
-    pub(super) fn execute_call(&mut self, id: Id, call: Sysno, arguments: &[u64]) -> Result<i64, Abort> {
+    pub(super) fn execute_call(
+        &mut self,
+        id: Id,
+        call: Sysno,
+        arguments: &[u64],
+    ) -> Result<i64, Abort> {
         let thread = self.thread(id);
         let tracee = thread.tracee;
         tracee.set_registers(thread.registers.with_call(call, arguments))?;

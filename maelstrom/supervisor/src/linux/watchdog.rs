@@ -172,9 +172,14 @@ impl Sampler {
         let tracee = state.running_tracee?;
         let usage = ProcStat::read(Path::new(&format!("/proc/{0}/task/{0}", tracee.0)))?;
         let supervisor_cpu_total = ProcStat::read(supervisor_proc_dir)?.cpu_time;
-        let supervisor_cpu = supervisor_cpu_total - *self.supervisor_cpu_baseline.get_or_insert(supervisor_cpu_total);
+        let supervisor_cpu = supervisor_cpu_total
+            - *self
+                .supervisor_cpu_baseline
+                .get_or_insert(supervisor_cpu_total);
         let cpu_delta = match self.last_sample.replace((tracee, usage.cpu_time)) {
-            Some((last_tracee, previous_cpu_time)) if last_tracee == tracee => usage.cpu_time.saturating_sub(previous_cpu_time),
+            Some((last_tracee, previous_cpu_time)) if last_tracee == tracee => {
+                usage.cpu_time.saturating_sub(previous_cpu_time)
+            }
             _ => Duration::ZERO,
         };
         self.instant_cpu += cpu_delta;

@@ -6,7 +6,10 @@ use crate::{can_trace, case_command, guest_output, shell};
 
 fn assert_case_prints(name: &str, expected: &[&str]) {
     for seed in 0..3 {
-        assert_eq!(Vec::from_iter(guest_output(case_command(name), seed).lines()), expected);
+        assert_eq!(
+            Vec::from_iter(guest_output(case_command(name), seed).lines()),
+            expected
+        );
     }
 }
 
@@ -32,7 +35,10 @@ fn seed_determines_thread_order() {
     assert_eq!(first, orders());
     let distinct_orders = BTreeSet::from_iter(first.iter().map(String::as_str));
     assert!(distinct_orders.contains("aabb") && distinct_orders.contains("bbaa"));
-    assert!(distinct_orders.len() > 2, "no thread was preempted at a write");
+    assert!(
+        distinct_orders.len() > 2,
+        "no thread was preempted at a write"
+    );
 }
 
 #[test]
@@ -114,7 +120,10 @@ fn fifo_ends_can_be_opened_in_either_order() {
         cat unopened & cat a & sleep 1; echo reader first > a
         echo writer first > b & sleep 1; cat b
         rm -r "$PWD""#;
-    assert_eq!(guest_output(shell(script), 1), "reader first\nwriter first\n");
+    assert_eq!(
+        guest_output(shell(script), 1),
+        "reader first\nwriter first\n"
+    );
 }
 
 #[test]

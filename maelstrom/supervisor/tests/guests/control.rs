@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Supervisor};
 
-use crate::{can_trace, case_command, run_to_completion, guest_output, shell, start_guest};
+use crate::{can_trace, case_command, guest_output, run_to_completion, shell, start_guest};
 
 #[test]
 fn probe_succeeds() {
@@ -125,7 +125,8 @@ fn refused_call_is_recorded() {
 }
 
 /// A script that starts a process in a new session. That process prints its real ID, and then waits for input.
-const DETACHED_PROCESS_SCRIPT: &str = "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
+const DETACHED_PROCESS_SCRIPT: &str =
+    "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
 
 fn is_running(id: &str) -> bool {
     let stat = std::fs::read_to_string(Path::new("/proc").join(id.trim()).join("stat"));

@@ -40,11 +40,7 @@ fn measure_stops_per_line(command: Command) -> f64 {
         assert_eq!(run_until(&mut guest, now), "", "{name}");
         guest.write_stdin(line.as_bytes());
         guest.run(now).unwrap();
-        assert_eq!(
-            run_until(&mut guest, now + REPLY_DEADLINE),
-            line,
-            "{name}"
-        );
+        assert_eq!(run_until(&mut guest, now + REPLY_DEADLINE), line, "{name}");
     }
     (guest.stops() - stops_at_start) as f64 / f64::from(LINES)
 }
@@ -64,8 +60,14 @@ fn stdin_poller_halves_ptrace_stops() {
     let stops_with_poller = measure_stops_per_line(case_command(program, "stdin"));
     let stops_with_wrapper = measure_stops_per_line(shell(&format!("exec {program:?} stdin")));
     // On aarch64, Go 1.19 does not find the vDSO, so each clock read causes a stop.
-    assert!(stops_with_poller < 2.0 || cfg!(target_arch = "aarch64"), "{stops_with_poller}");
-    assert!(stops_with_wrapper > 2.0 * stops_with_poller, "{stops_with_wrapper}, {stops_with_poller}");
+    assert!(
+        stops_with_poller < 2.0 || cfg!(target_arch = "aarch64"),
+        "{stops_with_poller}"
+    );
+    assert!(
+        stops_with_wrapper > 2.0 * stops_with_poller,
+        "{stops_with_wrapper}, {stops_with_poller}"
+    );
 }
 
 #[test]

@@ -6,7 +6,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use eddy_supervisor::{Supervisor, WALL_CLOCK_ORIGIN};
 
-use crate::{TempDir, can_trace, case_command, run_to_completion, guest_output_with_mount, guest_output, shell, start_guest};
+use crate::{
+    TempDir, can_trace, case_command, guest_output, guest_output_with_mount, run_to_completion,
+    shell, start_guest,
+};
 
 #[test]
 fn new_file_does_not_look_old() {
@@ -64,7 +67,8 @@ fn temp_files_are_deterministic_and_redirected() {
     }
     let script =
         "f=$(mktemp -p /tmp); d=$(mktemp -d -p /tmp); echo $f $d > $f; cp $f $d/copy; cat $d/copy";
-    let [first, replay] = [1, 1].map(|seed| guest_output_with_mount(shell(script), &TempDir::new(), seed));
+    let [first, replay] =
+        [1, 1].map(|seed| guest_output_with_mount(shell(script), &TempDir::new(), seed));
     assert_eq!(first, replay);
     let still_exists = first
         .split_whitespace()
@@ -80,7 +84,9 @@ fn file_creation_is_reported_only_outside_mounts() {
     let (mounted_dir, unmounted_dir) = (TempDir::new(), TempDir::new());
     let creates_real_files = |directory: &Path| {
         let supervisor = Supervisor::new().unwrap();
-        supervisor.mount(&mounted_dir.0, Path::new("/mounted")).unwrap();
+        supervisor
+            .mount(&mounted_dir.0, Path::new("/mounted"))
+            .unwrap();
         let command = shell(&format!("echo > {directory:?}/file"));
         let mut guest = supervisor.start(command, 0, Duration::ZERO).unwrap();
         run_to_completion(&mut guest).unwrap();
@@ -107,7 +113,10 @@ fn guest_sees_several_cores() {
     if !can_trace() {
         return;
     }
-    assert_eq!(guest_output(case_command("cores"), 0), "affinity 4 at 0\nonline 4 at 0\n");
+    assert_eq!(
+        guest_output(case_command("cores"), 0),
+        "affinity 4 at 0\nonline 4 at 0\n"
+    );
 }
 
 #[test]

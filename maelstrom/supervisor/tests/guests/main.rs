@@ -128,7 +128,9 @@ fn new_supervisor() -> Supervisor {
 }
 
 fn start_guest(command: Command, seed: u64) -> Guest {
-    new_supervisor().start(command, seed, Duration::ZERO).unwrap()
+    new_supervisor()
+        .start(command, seed, Duration::ZERO)
+        .unwrap()
 }
 
 /// Runs a guest until it exits or waits only for input, and returns its standard output.

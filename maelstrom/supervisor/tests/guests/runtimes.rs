@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::{can_trace, compile, is_installed, guest_output, source_path};
+use crate::{can_trace, compile, guest_output, is_installed, source_path};
 
 fn assert_output_depends_on_seed(command: impl Fn() -> Command) {
     let [first, replay, other] = [1, 1, 2].map(|seed| guest_output(command(), seed));
@@ -48,7 +48,10 @@ fn python_is_deterministic() {
         return;
     }
     // Pass -B so that the first run writes no bytecode cache, which would change the second run.
-    assert_script_output_depends_on_seed("python3", &["-B", source_path("threads.py").to_str().unwrap()]);
+    assert_script_output_depends_on_seed(
+        "python3",
+        &["-B", source_path("threads.py").to_str().unwrap()],
+    );
 }
 
 #[test]

@@ -228,7 +228,11 @@ impl Registers {
             _ => return None,
         };
         // Register 31 is the zero register, which ignores writes.
-        if let Some(target) = self.general.regs.get_mut((instruction & TARGET_REGISTER_MASK) as usize) {
+        if let Some(target) = self
+            .general
+            .regs
+            .get_mut((instruction & TARGET_REGISTER_MASK) as usize)
+        {
             *target = value;
         }
         self.general.pc += INSTRUCTION_SIZE;

@@ -51,7 +51,10 @@ impl Guest {
             return self.forward_call(id, Sysno::openat, &call);
         };
         let existing_file = path.metadata().ok();
-        if let Some(fifo) = existing_file.as_ref().filter(|metadata| metadata.file_type().is_fifo()) {
+        if let Some(fifo) = existing_file
+            .as_ref()
+            .filter(|metadata| metadata.file_type().is_fifo())
+        {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
         // Opening a file for appending counts as a write, because a shell's writes through a redirected standard stream
@@ -190,14 +193,16 @@ impl Guest {
             return Ok(Outcome::PROCEED);
         }
         let path = format!("/proc/self/fd/{}", directory.as_fd().as_raw_fd());
-        let (Ok(entries), Ok(position)) = (sorted_entries(path.as_ref()), rustix::fs::tell(&directory))
+        let (Ok(entries), Ok(position)) =
+            (sorted_entries(path.as_ref()), rustix::fs::tell(&directory))
         else {
             // The kernel reports the error to the guest.
             return Ok(Outcome::PROCEED);
         };
 
         let (mut bytes, mut new_position) = (Vec::new(), position);
-        let remaining_entries = &entries[entries.partition_point(|entry| entry.next_position <= position)..];
+        let remaining_entries =
+            &entries[entries.partition_point(|entry| entry.next_position <= position)..];
         // Entries with the same hash share a directory position, so they must be returned by the same call.
         for group in remaining_entries.chunk_by(|a, b| a.next_position == b.next_position) {
             let records: Vec<u8> = group.iter().flat_map(Entry::encode).collect();
@@ -243,7 +248,9 @@ impl Entry {
     /// Returns the entry as a `struct linux_dirent64`.
     fn encode(&self) -> Vec<u8> {
         let size = (offset_of!(libc::dirent64, d_name) + self.name.len() + 1).next_multiple_of(8);
-        let mut record = [self.inode, self.next_position].map(u64::to_ne_bytes).concat();
+        let mut record = [self.inode, self.next_position]
+            .map(u64::to_ne_bytes)
+            .concat();
         record.extend((size as u16).to_ne_bytes());
         record.push(self.kind);
         record.extend(&self.name);

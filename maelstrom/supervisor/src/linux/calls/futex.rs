@@ -6,7 +6,9 @@ use super::time::read_timespec;
 use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::Thread;
-use crate::platform::thread::{Abort, Event, Futex, HandlerResult, Id, Outcome, Resume, State, Wait};
+use crate::platform::thread::{
+    Abort, Event, Futex, HandlerResult, Id, Outcome, Resume, State, Wait,
+};
 
 const MATCH_ANY_BITSET: u32 = u32::MAX;
 
@@ -16,7 +18,17 @@ const WAITERS_BIT: i32 = i32::MIN;
 
 impl Guest {
     pub(super) fn handle_futex(&mut self, id: Id) -> HandlerResult {
-        let (tracee, [address, operation, value, timeout_or_value2, second_address, value3]) = self.tracee_and_arguments(id);
+        let (
+            tracee,
+            [
+                address,
+                operation,
+                value,
+                timeout_or_value2,
+                second_address,
+                value3,
+            ],
+        ) = self.tracee_and_arguments(id);
         let (operation, value) = (operation as i32, value as i32);
         let process = self.thread(id).process;
         let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
@@ -55,10 +67,13 @@ impl Guest {
                 if is_shared {
                     woken_count += self.wake_other_processes(process);
                 }
-                Ok(Outcome::Yield(Resume::Return(woken_count.min(limit) as i64)))
+                Ok(Outcome::Yield(
+                    Resume::Return(woken_count.min(limit) as i64),
+                ))
             }
             command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
-                if command == libc::FUTEX_CMP_REQUEUE && tracee.read_i32(address)? != value3 as i32 {
+                if command == libc::FUTEX_CMP_REQUEUE && tracee.read_i32(address)? != value3 as i32
+                {
                     return Err(Abort::Errno(libc::EAGAIN));
                 }
                 let mut count = self.wake_futex(process, address, MATCH_ANY_BITSET, value as usize);
@@ -182,8 +197,14 @@ impl Guest {
         if tracee.read_i32(address)? & OWNER_MASK != id {
             return Err(Abort::Errno(libc::EPERM));
         }
-        let next_owner = self.futex_waiters(process, address, MATCH_ANY_BITSET).first().copied();
-        tracee.write_i32(address, next_owner.map_or(0, |next_owner| next_owner | WAITERS_BIT))?;
+        let next_owner = self
+            .futex_waiters(process, address, MATCH_ANY_BITSET)
+            .first()
+            .copied();
+        tracee.write_i32(
+            address,
+            next_owner.map_or(0, |next_owner| next_owner | WAITERS_BIT),
+        )?;
         self.wake_futex(process, address, MATCH_ANY_BITSET, 1);
         Ok(Outcome::Yield(Resume::Return(0)))
     }

@@ -62,7 +62,12 @@ impl Guest {
         let is_simple_write = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
             && (call != Sysno::sendto || arguments[4] == 0);
         if is_simple_write && let Some(output) = self.streams.output_of(&file) {
-            let bytes = gather_bytes(tracee, &guest_buffers(tracee, call, arguments)?, 0, MAX_TRANSFER_BYTES)?;
+            let bytes = gather_bytes(
+                tracee,
+                &guest_buffers(tracee, call, arguments)?,
+                0,
+                MAX_TRANSFER_BYTES,
+            )?;
             // Drain the pipe first to preserve the order, because it may still hold earlier untraced writes.
             output.drain();
             output.bytes.extend(&bytes);
@@ -87,7 +92,12 @@ impl Guest {
 
     /// Performs a blocking write on behalf of the guest. The data may not fit into the pipe, so the reader has to run
     /// between chunks.
-    fn write_in_chunks(&mut self, id: Id, file: Descriptor, buffers: &[GuestBuffer]) -> HandlerResult {
+    fn write_in_chunks(
+        &mut self,
+        id: Id,
+        file: Descriptor,
+        buffers: &[GuestBuffer],
+    ) -> HandlerResult {
         let tracee = self.thread(id).tracee;
         let total: usize = buffers.iter().map(|buffer| buffer.length).sum();
         let mut bytes_written = std::mem::take(&mut self.thread(id).bytes_written);
@@ -102,9 +112,17 @@ impl Guest {
             let result = if events != PollFlags::OUT {
                 None
             } else if file.file_type() == FileType::Socket {
-                socket::send(file.as_fd(), &gather_bytes(tracee, buffers, bytes_written, MAX_TRANSFER_BYTES)?).ok()
+                socket::send(
+                    file.as_fd(),
+                    &gather_bytes(tracee, buffers, bytes_written, MAX_TRANSFER_BYTES)?,
+                )
+                .ok()
             } else {
-                rustix::io::write(&file, &gather_bytes(tracee, buffers, bytes_written, libc::PIPE_BUF)?).ok()
+                rustix::io::write(
+                    &file,
+                    &gather_bytes(tracee, buffers, bytes_written, libc::PIPE_BUF)?,
+                )
+                .ok()
             };
             match result {
                 Some(count) if bytes_written + count < total => bytes_written += count,
@@ -117,7 +135,13 @@ impl Guest {
     }
 
     /// Handles a call on a descriptor that is not ready.
-    fn await_file(&mut self, id: Id, call: Sysno, file: Descriptor, events: PollFlags) -> HandlerResult {
+    fn await_file(
+        &mut self,
+        id: Id,
+        call: Sysno,
+        file: Descriptor,
+        events: PollFlags,
+    ) -> HandlerResult {
         if may_block(&file, call, self.tracee_and_arguments(id).1)? {
             let event = Event::Files(vec![(file, events)]);
             return self.block_thread(id, Wait::new(event, Resume::Proceed));
@@ -126,7 +150,12 @@ impl Guest {
     }
 
     /// Handles a non-blocking call on a descriptor. If the thread is in a busy loop, it is delayed briefly.
-    fn proceed_unless_busy(&mut self, id: Id, file: Descriptor, events: PollFlags) -> HandlerResult {
+    fn proceed_unless_busy(
+        &mut self,
+        id: Id,
+        file: Descriptor,
+        events: PollFlags,
+    ) -> HandlerResult {
         let Some(delay) = self.record_idle_poll(id) else {
             return Ok(Outcome::PROCEED);
         };
@@ -164,7 +193,11 @@ fn may_block(file: &Descriptor, call: Sysno, arguments: [u64; 6]) -> Result<bool
 }
 
 /// Returns the buffers of a read or write.
-fn guest_buffers(tracee: Tracee, call: Sysno, arguments: [u64; 6]) -> Result<Vec<GuestBuffer>, Abort> {
+fn guest_buffers(
+    tracee: Tracee,
+    call: Sysno,
+    arguments: [u64; 6],
+) -> Result<Vec<GuestBuffer>, Abort> {
     let [_, address, count, ..] = arguments;
     let buffer = |address, length: u64| GuestBuffer {
         address,

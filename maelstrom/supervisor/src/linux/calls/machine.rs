@@ -118,7 +118,8 @@ impl Guest {
                 )
             }
             "/proc/sys/kernel/random/uuid" => {
-                let mut random_hex_digits = |count: u32| self.entropy_rng.next_u64() >> (64 - 4 * count);
+                let mut random_hex_digits =
+                    |count: u32| self.entropy_rng.next_u64() >> (64 - 4 * count);
                 let [a, b, c, d, e] = [8, 4, 3, 3, 12].map(&mut random_hex_digits);
                 format!("{a:08x}-{b:04x}-4{c:03x}-8{d:03x}-{e:012x}\n")
             }
@@ -129,5 +130,7 @@ impl Guest {
 
 /// Returns whether a guest must not open `path`.
 pub(super) fn is_hidden(path: &str) -> bool {
-    HIDDEN_PATH_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
+    HIDDEN_PATH_PREFIXES
+        .iter()
+        .any(|prefix| path.starts_with(prefix))
 }

@@ -41,7 +41,9 @@ impl Guest {
             futex => self.handle_futex(id),
             sched_yield => self.yield_now(id, Resume::Return(0)),
 
-            read | readv | recvfrom | recvmsg | recvmmsg | accept | accept4 => self.handle_read(id, call),
+            read | readv | recvfrom | recvmsg | recvmmsg | accept | accept4 => {
+                self.handle_read(id, call)
+            }
             write | writev | sendto | sendmsg | sendmmsg => self.handle_write(id, call),
             pipe2 => self.create_pipe(id),
             flock => self.lock_file(id, call),
@@ -122,7 +124,9 @@ impl Guest {
             // them.
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
-            | process_vm_writev | vmsplice | move_pages | migrate_pages => self.refuse_call(call.name()),
+            | process_vm_writev | vmsplice | move_pages | migrate_pages => {
+                self.refuse_call(call.name())
+            }
             _ if call.id() >= FIRST_UNIFIED_CALL.id() => self.refuse_call(call.name()),
 
             ptrace => Err(unsupported_error("a debugger (the system call ptrace)").into()),

@@ -73,7 +73,10 @@ impl PathCall {
         {
             return None;
         }
-        let directory = match index.checked_sub(1).map(|previous| self.arguments[previous] as i32) {
+        let directory = match index
+            .checked_sub(1)
+            .map(|previous| self.arguments[previous] as i32)
+        {
             Some(fd @ 0..) => format!("/proc/{id}/fd/{fd}"),
             _ => format!("/proc/{id}/cwd"),
         };
@@ -97,7 +100,10 @@ impl Guest {
                 .as_ref()
                 .filter(|_| creates_temporary_file(call, arguments))
             {
-                self.shared.mounts.borrow_mut().redirect_temporary_file(path);
+                self.shared
+                    .mounts
+                    .borrow_mut()
+                    .redirect_temporary_file(path);
             }
             let real_path = path.as_deref().and_then(|path| self.real_path(path));
             if let Some(real_path) = &real_path {
@@ -145,7 +151,12 @@ impl Guest {
     }
 
     /// Forwards a translated call to the kernel. This is for calls whose result the supervisor does not need.
-    pub(super) fn forward_call(&mut self, id: Id, call: Sysno, translated_call: &PathCall) -> HandlerResult {
+    pub(super) fn forward_call(
+        &mut self,
+        id: Id,
+        call: Sysno,
+        translated_call: &PathCall,
+    ) -> HandlerResult {
         if !translated_call.is_changed {
             return Ok(Outcome::PROCEED);
         }
@@ -169,7 +180,10 @@ impl Guest {
             _ => path_indices(call),
         };
         let (mut mounts, now) = (self.shared.mounts.borrow_mut(), self.clock.wall());
-        for path in indices.iter().filter_map(|index| translated_call.resolve_path(*index)) {
+        for path in indices
+            .iter()
+            .filter_map(|index| translated_call.resolve_path(*index))
+        {
             match call {
                 _ if result != 0 => {}
                 Sysno::mkdirat | Sysno::mknodat | Sysno::symlinkat => {

@@ -79,7 +79,9 @@ impl Guest {
                 let events = PollFlags::from_bits_retain(u16::from_ne_bytes([low, high]));
                 match guest.descriptor(id, fd) {
                     Ok(file) => files.push((file, events)),
-                    Err(error) if error.raw_os_error() == Some(libc::EBADF) => has_invalid_fd = true,
+                    Err(error) if error.raw_os_error() == Some(libc::EBADF) => {
+                        has_invalid_fd = true
+                    }
                     Err(error) => return Err(error.into()),
                 }
             }
@@ -126,15 +128,21 @@ impl Guest {
     }
 
     /// Completes a `select` by writing the ready descriptors into its sets. `end` is the call's deadline.
-    pub(in crate::platform) fn finish_select(&mut self, id: Id, end: Option<Duration>) -> HandlerResult {
+    pub(in crate::platform) fn finish_select(
+        &mut self,
+        id: Id,
+        end: Option<Duration>,
+    ) -> HandlerResult {
         let (tracee, [nfds, read, write, except, ..]) = self.tracee_and_arguments(id);
         if let Some(end) = end {
             self.write_remaining_timeout(id, end);
         }
         let mut sets = [(); 3].map(|()| vec![0u8; set_size(nfds)]);
         let mut count = 0;
-        for SelectEntry { set, fd, .. } in
-            self.select_entries(id)?.into_iter().filter(SelectEntry::is_ready)
+        for SelectEntry { set, fd, .. } in self
+            .select_entries(id)?
+            .into_iter()
+            .filter(SelectEntry::is_ready)
         {
             sets[set][fd / 8] |= 1 << (fd % 8);
             count += 1;

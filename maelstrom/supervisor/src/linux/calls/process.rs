@@ -108,7 +108,8 @@ impl Guest {
             let result = self.execute_call(id, call, &[real_id, b, options, 0])?;
             if result > 0 { child.into() } else { result }
         } else {
-            let result = self.execute_call(id, call, &[libc::P_PID.into(), real_id, c, options, 0])?;
+            let result =
+                self.execute_call(id, call, &[libc::P_PID.into(), real_id, c, options, 0])?;
             if result == 0 && c != 0 {
                 self.virtualize_stored_info(id, c)?;
             }

@@ -6,13 +6,17 @@ use std::io;
 use syscalls::Sysno;
 
 use super::time::read_timespec;
-use crate::platform::guest::{FIRST_ID_RANGE, Guest, EXTERNAL_PARENT_ID};
+use crate::platform::guest::{EXTERNAL_PARENT_ID, FIRST_ID_RANGE, Guest};
 use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo, Tracee};
-use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, Thread, Wait};
+use crate::platform::thread::{
+    Abort, Event, HandlerResult, Id, Outcome, PendingSignals, Resume, Thread, Wait,
+};
 use crate::platform::unsupported_error;
 
-const IGNORED_BY_DEFAULT: u64 =
-    signal_bit(libc::SIGCHLD) | signal_bit(libc::SIGCONT) | signal_bit(libc::SIGURG) | signal_bit(libc::SIGWINCH);
+const IGNORED_BY_DEFAULT: u64 = signal_bit(libc::SIGCHLD)
+    | signal_bit(libc::SIGCONT)
+    | signal_bit(libc::SIGURG)
+    | signal_bit(libc::SIGWINCH);
 
 /// The indices of `si_utime` and `si_stime` in a [`SignalInfo`].
 const CPU_TIME_INDICES: std::ops::Range<usize> = 8..12;
@@ -67,7 +71,8 @@ impl Thread {
         }
         let wait = self.wait()?;
         let masks = SignalMasks::read(self.tracee)?;
-        if matches!(wait.event, Event::Signals(awaited_signals) if masks.pending & awaited_signals != 0) {
+        if matches!(wait.event, Event::Signals(awaited_signals) if masks.pending & awaited_signals != 0)
+        {
             return Some(wait.on_event);
         }
         let blocked = wait.signal_mask.unwrap_or(masks.blocked);
@@ -112,8 +117,9 @@ impl Guest {
             info[0] = signal;
             // Keep the payload only if user processes may send its `si_code`. The other codes are reserved for the
             // kernel.
-            payload =
-                Some(info).filter(|_| info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL);
+            payload = Some(info).filter(|_| {
+                info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL
+            });
         }
         if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
             return Ok(Outcome::returning(0));

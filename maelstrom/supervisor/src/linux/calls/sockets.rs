@@ -29,7 +29,9 @@ impl Guest {
         // Unix and datagram sockets get an ordinary error. The C library uses them for its name service
         // cache and for DNS, and works without either.
         match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
-            (libc::AF_UNIX, _) if self.has_listened => self.forward_with_unix_address(id, Sysno::connect),
+            (libc::AF_UNIX, _) if self.has_listened => {
+                self.forward_with_unix_address(id, Sysno::connect)
+            }
             (libc::AF_UNIX, _) => Err(Abort::Errno(libc::ECONNREFUSED)),
             (_, libc::SOCK_DGRAM) => Err(Abort::Errno(libc::ENETUNREACH)),
             _ => Err(unsupported_error("a network connection (the system call connect)").into()),
@@ -86,7 +88,8 @@ impl Guest {
         let address = [family, real_path.as_os_str().as_bytes()].concat();
         let fd = self.tracee_and_arguments(id).1[0];
         let arguments = [fd, self.copy_to_scratch(0, &address)?, address.len() as u64];
-        self.execute_call(id, call, &arguments).map(Outcome::returning)
+        self.execute_call(id, call, &arguments)
+            .map(Outcome::returning)
     }
 
     /// Returns the address argument of a `bind` or `connect`.

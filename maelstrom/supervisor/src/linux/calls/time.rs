@@ -69,7 +69,9 @@ impl Guest {
         address: u64,
     ) -> HandlerResult {
         let remaining_time = timespec(end.saturating_sub(self.clock.now()));
-        self.thread(id).tracee.write_words(address, remaining_time)?;
+        self.thread(id)
+            .tracee
+            .write_words(address, remaining_time)?;
         Err(Abort::Errno(libc::EINTR))
     }
 }

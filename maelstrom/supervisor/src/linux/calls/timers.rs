@@ -11,9 +11,9 @@ use super::time::{read_timespec, read_timeval, timespec, timeval};
 use crate::Error;
 use crate::platform::clock::Deadline;
 use crate::platform::descriptor::Descriptor;
-use crate::platform::system_error;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::{SIGNAL_CODE_INDEX, SIGNAL_SENDER_INDEX, SignalInfo};
+use crate::platform::system_error;
 use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 
 /// The index of `si_value` in a [`SignalInfo`].
@@ -73,8 +73,9 @@ impl Timers {
     }
 
     pub fn remove_posix_timers(&mut self, process: Id) {
-        self.0
-            .retain(|(owner, timer_id), _| *owner != process || !matches!(timer_id, TimerId::Posix(_)));
+        self.0.retain(|(owner, timer_id), _| {
+            *owner != process || !matches!(timer_id, TimerId::Posix(_))
+        });
     }
 }
 
@@ -152,7 +153,9 @@ impl Guest {
             let leader = self.processes[&process].leader;
             std::fs::read_dir(format!("/proc/{}/fd", leader.0))
                 .ok()?
-                .find_map(|entry| duplicate_if_matching(entry.ok()?.file_name().to_str()?.parse().ok()?))
+                .find_map(|entry| {
+                    duplicate_if_matching(entry.ok()?.file_name().to_str()?.parse().ok()?)
+                })
         })
     }
 

@@ -45,7 +45,9 @@ pub struct Function {
 impl Function {
     /// Returns whether the function belongs to the runtime or to a similarly low-level package.
     pub fn is_internal(&self) -> bool {
-        INTERNAL_PREFIXES.iter().any(|prefix| self.name.starts_with(prefix))
+        INTERNAL_PREFIXES
+            .iter()
+            .any(|prefix| self.name.starts_with(prefix))
             && !self.name.starts_with(INTERNAL_SYNC_PREFIX)
     }
 
@@ -67,7 +69,10 @@ pub fn list(binary: &mut Binary) -> Option<Vec<Function>> {
         ))
     };
     let (count, recorded_start) = (header_field(1)?, header_field(3)? as u64);
-    let (names, index) = (table.get(header_field(4)?..)?, table.get(header_field(8)?..)?);
+    let (names, index) = (
+        table.get(header_field(4)?..)?,
+        table.get(header_field(8)?..)?,
+    );
     // For each function, the index holds the offset of its code and the offset of its metadata.
     let index_word = |offset| usize::try_from(i32_at(index, offset)?).ok();
     let function_at = |number: usize| {

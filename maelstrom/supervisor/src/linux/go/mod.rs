@@ -27,7 +27,9 @@ pub fn use_four_cores(command: &mut Command) {
 /// Makes Go run goroutines on one thread, unless the user has set `GOMAXPROCS`. With several threads, each new
 /// goroutine wakes another thread, which triples the number of stops. Go programs work with any number of threads.
 pub fn use_one_core(command: &mut Command) {
-    if std::env::var_os(GOMAXPROCS).is_none() && command.get_envs().all(|(name, _)| name != GOMAXPROCS) {
+    if std::env::var_os(GOMAXPROCS).is_none()
+        && command.get_envs().all(|(name, _)| name != GOMAXPROCS)
+    {
         command.env(GOMAXPROCS, "1");
     }
 }

@@ -14,10 +14,10 @@ use syscalls::Sysno;
 use super::monitor::Monitor;
 use super::symbols::Function;
 use crate::platform::arch::Registers;
-use crate::platform::system_error;
 use crate::platform::filter::Filter;
 use crate::platform::guest::Guest;
 use crate::platform::kernel::tracee::Tracee;
+use crate::platform::system_error;
 use crate::platform::thread::{Abort, Id};
 
 /// The state of this optimization. It applies while the guest is a single Go process that reads its input only through
@@ -45,7 +45,8 @@ enum Stage {
 impl Poller {
     /// Returns the initial state for a newly started program, or `None` if the optimization does not apply to it.
     pub fn new(tracee: Tracee) -> Option<Poller> {
-        let [open_function, read_function] = Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
+        let [open_function, read_function] =
+            Function::find(tracee, ["os.init", "internal/poll.(*FD).Read"])?;
         Some(Poller {
             open_function,
             read_function,

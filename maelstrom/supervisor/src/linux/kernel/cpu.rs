@@ -25,12 +25,18 @@ impl PinGuard {
         let mut previous_affinity = CpuSet::default();
         // SAFETY: the kernel writes at most the given size.
         check_errno(unsafe {
-            libc::sched_getaffinity(0, size_of::<CpuSet>(), previous_affinity.as_mut_ptr().cast())
+            libc::sched_getaffinity(
+                0,
+                size_of::<CpuSet>(),
+                previous_affinity.as_mut_ptr().cast(),
+            )
         })?;
         // SAFETY: the function has no preconditions.
         let current_core = unsafe { libc::sched_getcpu() } as usize;
 
-        let mut supervisor_counts = SUPERVISORS_PER_CORE.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut supervisor_counts = SUPERVISORS_PER_CORE
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         // Prefer the current core in a tie, because the kernel already spreads separate processes across cores.
         let core = (0..MAX_CORES)
             .filter(|core| previous_affinity[core / 64] >> (core % 64) & 1 == 1)
@@ -40,13 +46,18 @@ impl PinGuard {
         single_core[core / 64] = 1 << (core % 64);
         set_affinity(&single_core)?;
         supervisor_counts[core] += 1;
-        Ok(PinGuard { core, previous_affinity })
+        Ok(PinGuard {
+            core,
+            previous_affinity,
+        })
     }
 }
 
 impl Drop for PinGuard {
     fn drop(&mut self) {
-        SUPERVISORS_PER_CORE.lock().unwrap_or_else(PoisonError::into_inner)[self.core] -= 1;
+        SUPERVISORS_PER_CORE
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)[self.core] -= 1;
         // Ignore errors, because a thread that stays pinned is only slower.
         let _ = set_affinity(&self.previous_affinity);
     }

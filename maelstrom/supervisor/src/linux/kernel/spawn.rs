@@ -50,7 +50,8 @@ pub fn spawn_traced(mut command: Command) -> Result<Child, Error> {
         }
         setrlimit(Resource::Nofile, file_limit)?;
         // SAFETY: the call takes no pointer.
-        check_errno(unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) }).map_err(tag_with_step(1))?;
+        check_errno(unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as _) })
+            .map_err(tag_with_step(1))?;
         // SAFETY: this request ignores its other arguments.
         check_errno(unsafe { libc::ptrace(libc::PTRACE_TRACEME, 0, 0usize, 0usize) })
             .map_err(tag_with_step(2))?;

@@ -85,7 +85,8 @@ impl Tracee {
             iov_len: size_of::<T>(),
         };
         // SAFETY: the kernel accesses only `iovec`, and the bytes that it describes.
-        check_errno(unsafe { libc::ptrace(request as _, self.0, set as usize, &raw mut iovec) }).map(drop)
+        check_errno(unsafe { libc::ptrace(request as _, self.0, set as usize, &raw mut iovec) })
+            .map(drop)
     }
 
     pub fn registers(self) -> io::Result<Registers> {
@@ -215,7 +216,8 @@ impl Tracee {
     pub fn read(self, address: u64, buffer: &mut [u8]) -> io::Result<()> {
         let [local, remote] = iovec_pair(buffer.as_mut_ptr(), address, buffer.len());
         // SAFETY: in this process, the kernel writes only to `buffer`.
-        let count = check_errno(unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) })?;
+        let count =
+            check_errno(unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) })?;
         require_full_transfer(count, buffer.len())
     }
 
@@ -223,7 +225,8 @@ impl Tracee {
     pub fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
         let [local, remote] = iovec_pair(bytes.as_ptr().cast_mut(), address, bytes.len());
         // SAFETY: in this process, the kernel only reads `bytes`.
-        let count = check_errno(unsafe { libc::process_vm_writev(self.0, &local, 1, &remote, 1, 0) })?;
+        let count =
+            check_errno(unsafe { libc::process_vm_writev(self.0, &local, 1, &remote, 1, 0) })?;
         require_full_transfer(count, bytes.len())
     }
 

@@ -36,8 +36,13 @@ impl Breakpoints {
         if !self.by_address.contains_key(&address)
             && let Some(original_code) = code_at(tracee, address).filter(|code| *code != TRAP)
         {
-            self.by_address
-                .insert(address, Breakpoint { point, original_code });
+            self.by_address.insert(
+                address,
+                Breakpoint {
+                    point,
+                    original_code,
+                },
+            );
             self.disarmed_addresses.insert(address);
         }
     }
@@ -99,7 +104,8 @@ impl Guest {
                 }
                 SyncPoint::UnlockFunction => {
                     let return_address = registers.return_address(tracee)?;
-                    self.breakpoints(id).add(tracee, return_address, SyncPoint::PauseLocation);
+                    self.breakpoints(id)
+                        .add(tracee, return_address, SyncPoint::PauseLocation);
                 }
             }
             self.breakpoints(id).arm(tracee);

@@ -119,7 +119,11 @@ impl Guest {
                 && self.threads.len() > 1
                 && !matches!(resume, Resume::Spin)
         });
-        PauseOpportunities(if may_pause { MAX_OPPORTUNITIES_PER_SLICE } else { 0 })
+        PauseOpportunities(if may_pause {
+            MAX_OPPORTUNITIES_PER_SLICE
+        } else {
+            0
+        })
     }
 
     /// Randomly decides whether to pause a running thread, and returns the pause if so. `location` is any number that
@@ -131,17 +135,24 @@ impl Guest {
         opportunities: &mut PauseOpportunities,
         resume: Resume,
     ) -> Option<Outcome> {
-        let preemption = self.preemption.as_mut().filter(|_| opportunities.try_consume())?;
+        let preemption = self
+            .preemption
+            .as_mut()
+            .filter(|_| opportunities.try_consume())?;
         // Put the seconds in the highest bits, which addresses do not use.
         let key = preemption.seed ^ location ^ self.clock.now().as_secs().reverse_bits();
         let mut location_rng = Xoshiro256PlusPlus::seed_from_u64(key);
         let odds = PAUSE_ODDS[location_rng.random_range(0..PAUSE_ODDS.len())];
-        if preemption.avoided_locations.contains(&location) || !self.scheduler_rng.random_ratio(1, odds)
+        if preemption.avoided_locations.contains(&location)
+            || !self.scheduler_rng.random_ratio(1, odds)
         {
             return None;
         }
-        let max_duration = DURATION_BOUNDS[self.scheduler_rng.random_range(0..DURATION_BOUNDS.len())];
-        let duration = self.scheduler_rng.random_range(Duration::ZERO..max_duration);
+        let max_duration =
+            DURATION_BOUNDS[self.scheduler_rng.random_range(0..DURATION_BOUNDS.len())];
+        let duration = self
+            .scheduler_rng
+            .random_range(Duration::ZERO..max_duration);
         preemption.debt_end = preemption.debt_end.max(self.clock.now()) + DEBT_FACTOR * duration;
         let end = self.clock.expiry(self.clock.after(duration));
         self.thread(id).pause = Some(Pause { location, end });

@@ -121,7 +121,8 @@ fn is_c_library(path: &Path) -> bool {
 
 /// Returns the synchronization points in an executable or a library, with their file offsets.
 fn find_sync_points(mut binary: Binary) -> Vec<(u64, SyncPoint)> {
-    let pause_addresses = go_pause_addresses(&mut binary).or_else(|| rust_pause_addresses(&mut binary));
+    let pause_addresses =
+        go_pause_addresses(&mut binary).or_else(|| rust_pause_addresses(&mut binary));
     let (addresses, point) = match pause_addresses {
         Some(addresses) => (addresses, SyncPoint::PauseLocation),
         None => (
@@ -136,7 +137,9 @@ fn find_sync_points(mut binary: Binary) -> Vec<(u64, SyncPoint)> {
 /// Returns the addresses at which a goroutine may be paused, or `None` if this is not a Go program.
 fn go_pause_addresses(binary: &mut Binary) -> Option<Vec<u64>> {
     let functions = go::list(binary)?;
-    let sync_functions = functions.iter().filter(|function| function.is_sync_function());
+    let sync_functions = functions
+        .iter()
+        .filter(|function| function.is_sync_function());
     let user_functions = functions.iter().filter(|function| !function.is_internal());
     let mut pause_addresses =
         points_around_atomics(binary, user_functions.map(|function| function.code.clone()))?;
@@ -161,9 +164,15 @@ fn points_around_atomics(
 ) -> Option<Vec<u64>> {
     let (start, text) = binary.section(".text")?;
     let addresses_in_function = |function: Range<u64>| {
-        let [from, to] = [function.start, function.end].map(|address| address.wrapping_sub(start) as usize);
+        let [from, to] =
+            [function.start, function.end].map(|address| address.wrapping_sub(start) as usize);
         let offsets = arch::points_around_atomics(text.get(from..to)?)?.into_iter();
         Some(offsets.map(move |offset| function.start + offset as u64))
     };
-    Some(functions.filter_map(addresses_in_function).flatten().collect())
+    Some(
+        functions
+            .filter_map(addresses_in_function)
+            .flatten()
+            .collect(),
+    )
 }

@@ -32,13 +32,19 @@ impl RegisterSamples {
 impl Guest {
     /// Enables spin detection for a thread's time slice if the thread could be waiting for a preempted thread.
     pub(in crate::platform) fn watch_for_spins(&self, id: Id) {
-        if self.preemption.as_ref().is_some_and(|preemption| preemption.has_begun) {
+        if self
+            .preemption
+            .as_ref()
+            .is_some_and(|preemption| preemption.has_begun)
+        {
             let is_other_ready_thread = |(other, thread): (&Id, &Thread)| {
                 *other != id && matches!(thread.state, State::Ready(_))
             };
-            let may_be_blocked =
-                self.active_pauses().next().is_some() || self.threads.iter().any(is_other_ready_thread);
-            self.shared.watchdog.set_computing_alarm_enabled(may_be_blocked);
+            let may_be_blocked = self.active_pauses().next().is_some()
+                || self.threads.iter().any(is_other_ready_thread);
+            self.shared
+                .watchdog
+                .set_computing_alarm_enabled(may_be_blocked);
         }
     }
 
@@ -51,7 +57,13 @@ impl Guest {
                 .avoided_locations
                 .extend(pauses.iter().map(|pause| pause.location));
         }
-        let longest_remaining = pauses.iter().map(|pause| pause.end - self.clock.now()).max();
-        self.delay_thread(longest_remaining.unwrap_or_default() + RESOLUTION, Resume::Spin)
+        let longest_remaining = pauses
+            .iter()
+            .map(|pause| pause.end - self.clock.now())
+            .max();
+        self.delay_thread(
+            longest_remaining.unwrap_or_default() + RESOLUTION,
+            Resume::Spin,
+        )
     }
 }
