@@ -23,9 +23,10 @@ pub fn history(text: &str) -> History {
                 panic!("an entry is PROCESS KIND F VALUE, not {line:?}");
             };
             let process = process.replace("nemesis", ":nemesis");
-            let time = match rest.contains(" :time ") {
-                true => String::new(),
-                false => format!(":time {}", i * 10_000_000),
+            let time = if rest.contains(" :time ") {
+                String::new()
+            } else {
+                format!(":time {}", i * 10_000_000)
             };
             format!("{{{time} :process {process} :type :{kind} :f :{f} :value {rest}}}")
         })

@@ -4,7 +4,7 @@ use super::{Float, Value};
 
 /// Parses `nil`, `true` and `false` in any letter case, and also accepts `null` and `none`. Any
 /// other token is a symbol.
-pub(super) fn lenient_constant(token: &str) -> Value {
+pub(super) fn parse_lenient_constant(token: &str) -> Value {
     match token.to_lowercase().as_str() {
         "nil" | "null" | "none" => Value::Nil,
         "true" => Value::Bool(true),
@@ -21,10 +21,10 @@ pub(super) fn looks_numeric(token: &str) -> bool {
 }
 
 /// Parses a numeric token.
-pub(super) fn number(token: &str) -> Option<Value> {
+pub(super) fn parse_number(token: &str) -> Option<Value> {
     // Fast path: most numbers fit into an `i64`, which parses three times as fast.
-    if let Ok(small) = token.parse::<i64>() {
-        return Some(Value::from(small));
+    if let Ok(integer) = token.parse::<i64>() {
+        return Some(Value::from(integer));
     }
     let digits = token.trim_start_matches('+');
     if let Some(integer) = Value::integer(digits.trim_end_matches('N')) {
@@ -35,22 +35,23 @@ pub(super) fn number(token: &str) -> Option<Value> {
         return (d != 0.0).then_some(Value::Float(Float(n / d)));
     }
     if let Some(decimal) = digits.strip_suffix('M') {
-        return exact_decimal(decimal);
+        return parse_exact_decimal(decimal);
     }
-    if let Some(address) = digits.strip_prefix("0x") {
-        let address = i128::from_str_radix(address, 16).ok()?;
-        return Some(Value::from(address));
+    if let Some(hex_digits) = digits.strip_prefix("0x") {
+        let integer = i128::from_str_radix(hex_digits, 16).ok()?;
+        return Some(Value::from(integer));
     }
     digits.parse().ok().map(|x| Value::Float(Float(x)))
 }
 
 /// Parses an exact decimal into a normalized symbol: `0.10M` equals `0.1M`, and neither equals a
 /// float.
-fn exact_decimal(decimal: &str) -> Option<Value> {
+fn parse_exact_decimal(decimal: &str) -> Option<Value> {
     decimal.parse::<f64>().ok()?;
-    let shortest = match decimal.contains('.') && !decimal.contains(['e', 'E']) {
-        true => decimal.trim_end_matches('0').trim_end_matches('.'),
-        false => decimal,
+    let normalized = if decimal.contains('.') && !decimal.contains(['e', 'E']) {
+        decimal.trim_end_matches('0').trim_end_matches('.')
+    } else {
+        decimal
     };
-    Some(Value::Symbol(format!("{shortest}M").into()))
+    Some(Value::Symbol(format!("{normalized}M").into()))
 }

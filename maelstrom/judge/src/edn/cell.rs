@@ -36,8 +36,8 @@ impl Cell {
     /// A missing value, as opposed to an explicit `nil`.
     pub const ABSENT: Cell = Cell::new(CONSTANT, 3);
 
-    const fn new(tag: u64, content: u64) -> Cell {
-        Cell(content << TAG_BITS | tag)
+    const fn new(tag: u64, payload: u64) -> Cell {
+        Cell(payload << TAG_BITS | tag)
     }
 
     /// Returns the cell of an integer, or `None` if the integer needs more than 61 bits.
@@ -59,7 +59,7 @@ impl Cell {
         self.0 & ((1 << TAG_BITS) - 1)
     }
 
-    fn content(self) -> usize {
+    fn payload(self) -> usize {
         (self.0 >> TAG_BITS) as usize
     }
 
@@ -84,10 +84,10 @@ pub(crate) struct Cells {
     /// The elements of all lists.
     elements: Vec<Cell>,
     texts: Vec<Arc<str>>,
-    text_numbers: HashMap<Arc<str>, u32>,
+    text_ids: HashMap<Arc<str>, u32>,
     /// The values that have no compact form, such as maps and floats.
     others: Vec<Value>,
-    other_numbers: HashMap<Value, u32>,
+    other_ids: HashMap<Value, u32>,
 }
 
 impl Cells {
@@ -95,15 +95,15 @@ impl Cells {
     pub fn text(&mut self, text: &str) -> u32 {
         if self.texts.is_empty() {
             self.texts.push("".into());
-            self.text_numbers.insert("".into(), 0);
+            self.text_ids.insert("".into(), 0);
         }
-        if let Some(number) = self.text_numbers.get(text) {
-            return *number;
+        if let Some(id) = self.text_ids.get(text) {
+            return *id;
         }
-        let (number, text) = (self.texts.len() as u32, Arc::<str>::from(text));
+        let (id, text) = (self.texts.len() as u32, Arc::<str>::from(text));
         self.texts.push(text.clone());
-        self.text_numbers.insert(text, number);
-        number
+        self.text_ids.insert(text, id);
+        id
     }
 
     /// Returns whether any value is stored as a full `Value` instead of in compact form.
@@ -117,7 +117,7 @@ impl Cells {
             let mut fields = value.as_map().into_iter().flatten();
             fields.any(|(name, value)| name.as_name() == Some(text) || has_key(value, text))
         }
-        self.text_numbers.contains_key(text) || self.others.iter().any(|it| has_key(it, text))
+        self.text_ids.contains_key(text) || self.others.iter().any(|value| has_key(value, text))
     }
 
     pub fn str(&mut self, text: &str) -> Cell {
@@ -136,18 +136,18 @@ impl Cells {
         }
         let start = self.elements.len();
         self.elements.extend_from_slice(items);
-        let content = (start << LENGTH_BITS | items.len()) as u64;
-        Cell::new(if is_vector { VECTOR } else { LIST }, content)
+        let payload = (start << LENGTH_BITS | items.len()) as u64;
+        Cell::new(if is_vector { VECTOR } else { LIST }, payload)
     }
 
     /// Stores a value as a full `Value`, without compacting it.
     pub fn other(&mut self, value: Value) -> Cell {
-        let next = self.others.len() as u32;
-        let number = *self.other_numbers.entry(value).or_insert_with_key(|value| {
+        let next_id = self.others.len() as u32;
+        let id = *self.other_ids.entry(value).or_insert_with_key(|value| {
             self.others.push(value.clone());
-            next
+            next_id
         });
-        Cell::new(OTHER, number.into())
+        Cell::new(OTHER, id.into())
     }
 
     /// Stores a value in its most compact form, and returns its cell.
@@ -173,7 +173,7 @@ impl Cells {
     /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. Lists are not
     /// supported.
     pub fn find(&self, value: &Value) -> Option<Cell> {
-        let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_numbers.get(text)?).into()));
+        let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_ids.get(text)?).into()));
         match value {
             Value::Bool(flag) => Some(if *flag { Cell::TRUE } else { Cell::FALSE }),
             Value::Str(name) => text(STR, name),
@@ -181,13 +181,13 @@ impl Cells {
             _ => value
                 .as_int()
                 .and_then(Cell::int)
-                .or_else(|| Some(Cell::new(OTHER, (*self.other_numbers.get(value)?).into()))),
+                .or_else(|| Some(Cell::new(OTHER, (*self.other_ids.get(value)?).into()))),
         }
     }
 
     /// Converts a cell to a value. An absent cell becomes `nil`.
     pub fn value(&self, cell: Cell) -> Value {
-        let text = || self.texts[cell.content()].clone();
+        let text = || self.texts[cell.payload()].clone();
         let items = || self.items(cell).iter().map(|item| self.value(*item));
         match cell.tag() {
             INT => Value::from(cell.0 as i64 >> TAG_BITS),
@@ -196,15 +196,15 @@ impl Cells {
             SYMBOL => Value::Symbol(text()),
             VECTOR => Value::Vector(items().collect()),
             LIST => Value::List(items().collect()),
-            OTHER => self.others[cell.content()].clone(),
+            OTHER => self.others[cell.payload()].clone(),
             _ if cell.is_nothing() => Value::Nil,
             _ => Value::Bool(cell == Cell::TRUE),
         }
     }
 
     fn items(&self, cell: Cell) -> &[Cell] {
-        let start = cell.content() >> LENGTH_BITS;
-        &self.elements[start..][..cell.content() - (start << LENGTH_BITS)]
+        let start = cell.payload() >> LENGTH_BITS;
+        &self.elements[start..][..cell.payload() - (start << LENGTH_BITS)]
     }
 
     /// Returns the elements of a list or vector.
@@ -214,13 +214,13 @@ impl Cells {
 
     /// Returns a list or vector without its first element, as a vector.
     pub fn rest(&self, cell: Cell) -> Cell {
-        let without_first = (cell.content() + (1 << LENGTH_BITS)) as u64 - 1;
+        let without_first = (cell.payload() + (1 << LENGTH_BITS)) as u64 - 1;
         Cell::new(VECTOR, without_first)
     }
 
     /// Returns the text of a string, keyword or symbol.
     pub fn as_name(&self, cell: Cell) -> Option<&str> {
-        matches!(cell.tag(), STR | KEYWORD | SYMBOL).then(|| &*self.texts[cell.content()])
+        matches!(cell.tag(), STR | KEYWORD | SYMBOL).then(|| &*self.texts[cell.payload()])
     }
 
     /// Returns the cell's value as an integer. Also accepts whole-number floats and numeric strings.
@@ -235,7 +235,7 @@ impl Cells {
 
     /// Returns the value if it is stored as a full `Value`.
     pub fn as_other(&self, cell: Cell) -> Option<&Value> {
-        (cell.tag() == OTHER).then(|| &self.others[cell.content()])
+        (cell.tag() == OTHER).then(|| &self.others[cell.payload()])
     }
 
     /// Returns the interned string with the ID `text`.
@@ -244,30 +244,30 @@ impl Cells {
     }
 
     /// Returns the total number of list elements stored.
-    pub fn elements(&self) -> usize {
+    pub fn element_count(&self) -> usize {
         self.elements.len()
     }
 
-    /// Truncates the stored list elements to the length `from`. Any list cell that refers to a discarded element
-    /// becomes invalid.
-    pub fn forget_elements(&mut self, from: usize) {
-        self.elements.truncate(from);
+    /// Truncates the stored list elements to `length`. Any list cell that refers to a discarded element becomes
+    /// invalid.
+    pub fn truncate_elements(&mut self, length: usize) {
+        self.elements.truncate(length);
     }
 
-    /// Copies all values from the arena `others` into this one. Returns the mapping from their old cells to their new
+    /// Copies all values from the arena `source` into this one. Returns the mapping from their old cells to their new
     /// cells.
-    pub fn append(&mut self, others: &Cells) -> CellMapping {
+    pub fn append(&mut self, source: &Cells) -> CellMapping {
         let mapping = CellMapping {
-            elements: self.elements.len(),
-            texts: others.texts.iter().map(|text| self.text(text)).collect(),
-            others: others
+            element_offset: self.elements.len(),
+            texts: source.texts.iter().map(|text| self.text(text)).collect(),
+            others: source
                 .others
                 .iter()
-                .map(|value| self.other(value.clone()).content() as u32)
+                .map(|value| self.other(value.clone()).payload() as u32)
                 .collect(),
         };
-        self.elements.reserve_exact(others.elements.len());
-        let elements = others.elements.iter();
+        self.elements.reserve_exact(source.elements.len());
+        let elements = source.elements.iter();
         self.elements
             .extend(elements.map(|cell| mapping.cell(*cell)));
         mapping
@@ -289,7 +289,7 @@ impl Cells {
 #[derive(Debug)]
 pub(crate) struct CellMapping {
     /// The offset of the appended list elements.
-    elements: usize,
+    element_offset: usize,
     texts: Vec<u32>,
     others: Vec<u32>,
 }
@@ -302,12 +302,12 @@ impl CellMapping {
 
     /// Translates a cell.
     pub fn cell(&self, cell: Cell) -> Cell {
-        let content = match cell.tag() {
-            STR | KEYWORD | SYMBOL => self.texts[cell.content()].into(),
-            VECTOR | LIST => (cell.content() + (self.elements << LENGTH_BITS)) as u64,
-            OTHER => self.others[cell.content()].into(),
+        let payload = match cell.tag() {
+            STR | KEYWORD | SYMBOL => self.texts[cell.payload()].into(),
+            VECTOR | LIST => (cell.payload() + (self.element_offset << LENGTH_BITS)) as u64,
+            OTHER => self.others[cell.payload()].into(),
             _ => return cell,
         };
-        Cell::new(cell.tag(), content)
+        Cell::new(cell.tag(), payload)
     }
 }

@@ -18,31 +18,34 @@ impl Instant {
         let mut parts = date.split('-');
         let year = parts.next().filter(|year| year.len() == 4);
         let year: i64 = year?.parse().ok()?;
-        let mut part = || parts.next().map_or(Some(1), two_digits);
-        let (month, day) = (part()?, part()?);
+        let mut next_part = || parts.next().map_or(Some(1), parse_two_digits);
+        let (month, day) = (next_part()?, next_part()?);
         if parts.next().is_some() || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
             return None;
         }
-        let (clock, offset) = rest.split_at(rest.find(['Z', 'z', '+', '-']).unwrap_or(rest.len()));
+        let (time_of_day, offset) =
+            rest.split_at(rest.find(['Z', 'z', '+', '-']).unwrap_or(rest.len()));
         let days = i128::from(days_since_1970(year, month, day));
-        let seconds = days * 86_400 - i128::from(offset_seconds(offset)?);
+        let seconds = days * 86_400 - i128::from(parse_offset_seconds(offset)?);
         Some(Instant(
-            seconds * NANOS_PER_SECOND + nanoseconds_of_day(clock)?,
+            seconds * NANOS_PER_SECOND + nanoseconds_of_day(time_of_day)?,
         ))
     }
 }
 
 /// Parses a time of day such as `10:00:00.5` into nanoseconds. Trailing components are optional.
-pub(crate) fn nanoseconds_of_day(clock: &str) -> Option<i128> {
-    let clock = clock.trim();
-    if clock.is_empty() {
+pub(crate) fn nanoseconds_of_day(time_of_day: &str) -> Option<i128> {
+    let time_of_day = time_of_day.trim();
+    if time_of_day.is_empty() {
         return Some(0);
     }
-    let (whole, fraction) = clock.split_once(['.', ',']).unwrap_or((clock, ""));
-    let mut parts = whole.split(':');
-    let hours = two_digits(parts.next()?)?;
-    let mut part = || parts.next().map_or(Some(0), two_digits);
-    let (minutes, seconds) = (part()?, part()?);
+    let (hh_mm_ss, fraction) = time_of_day
+        .split_once(['.', ','])
+        .unwrap_or((time_of_day, ""));
+    let mut parts = hh_mm_ss.split(':');
+    let hours = parse_two_digits(parts.next()?)?;
+    let mut next_part = || parts.next().map_or(Some(0), parse_two_digits);
+    let (minutes, seconds) = (next_part()?, next_part()?);
     if parts.next().is_some() || hours > 24 || minutes > 59 || seconds > 60 {
         return None;
     }
@@ -53,12 +56,12 @@ pub(crate) fn nanoseconds_of_day(clock: &str) -> Option<i128> {
     Some(seconds * NANOS_PER_SECOND + nanos)
 }
 
-fn two_digits(text: &str) -> Option<i64> {
+fn parse_two_digits(text: &str) -> Option<i64> {
     let is_number = matches!(text.len(), 1 | 2) && text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|_| is_number)
 }
 
-fn offset_seconds(offset: &str) -> Option<i64> {
+fn parse_offset_seconds(offset: &str) -> Option<i64> {
     let digits = match offset.trim() {
         "" | "Z" | "z" => return Some(0),
         digits => digits,
@@ -66,8 +69,8 @@ fn offset_seconds(offset: &str) -> Option<i64> {
     let sign = if digits.starts_with('-') { -1 } else { 1 };
     let digits = digits[1..].replace(':', "");
     let (hours, minutes) = (digits.get(..2)?, digits.get(2..).filter(|m| !m.is_empty()));
-    let minutes = minutes.map_or(Some(0), two_digits)?;
-    Some(sign * (two_digits(hours)? * 3600 + minutes * 60))
+    let minutes = minutes.map_or(Some(0), parse_two_digits)?;
+    Some(sign * (parse_two_digits(hours)? * 3600 + minutes * 60))
 }
 
 /// Returns the number of days from January 1, 1970 to a Gregorian date. The calculation starts each
@@ -80,18 +83,19 @@ fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
 }
 
 /// Converts a number of days since 1970 to a year, month and day.
-fn date(days: i64) -> (i64, i64, i64) {
+fn date_from_days(days: i64) -> (i64, i64, i64) {
     // 400 years have 146,097 days. Start from an overestimate of the year, and correct it downward.
     let mut year = 1970 + (days * 400).div_euclid(146_097) + 1;
     while days_since_1970(year, 1, 1) > days {
         year -= 1;
     }
-    let month = (1..=12).rev();
-    let mut month = month.map(|month| (month, days_since_1970(year, month, 1)));
-    let (month, first) = month
-        .find(|(_, first)| *first <= days)
+    let mut month_starts = (1..=12)
+        .rev()
+        .map(|month| (month, days_since_1970(year, month, 1)));
+    let (month, first_day) = month_starts
+        .find(|(_, first_day)| *first_day <= days)
         .expect("the date is not before January 1");
-    (year, month, days - first + 1)
+    (year, month, days - first_day + 1)
 }
 
 /// Formats the timestamp as Clojure does, such as `2026-12-23T09:00:00.500-00:00`. Uses nine
@@ -100,8 +104,8 @@ impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.0.div_euclid(NANOS_PER_SECOND);
         let nanos = self.0.rem_euclid(NANOS_PER_SECOND);
-        let (year, month, day) = date(seconds.div_euclid(86_400) as i64);
-        let second = seconds.rem_euclid(86_400);
+        let (year, month, day) = date_from_days(seconds.div_euclid(86_400) as i64);
+        let second_of_day = seconds.rem_euclid(86_400);
         let fraction = match nanos % 1_000_000 {
             0 => format!("{:03}", nanos / 1_000_000),
             _ => format!("{nanos:09}"),
@@ -109,9 +113,9 @@ impl fmt::Display for Instant {
         write!(
             f,
             "{year:04}-{month:02}-{day:02}T{:02}:{:02}:{:02}.{fraction}-00:00",
-            second / 3600,
-            second / 60 % 60,
-            second % 60,
+            second_of_day / 3600,
+            second_of_day / 60 % 60,
+            second_of_day % 60,
         )
     }
 }
@@ -121,8 +125,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn timestamps_round_trip_and_count_from_1970() {
-        for (seconds, text, printed) in [
+    fn timestamps_parse_and_round_trip() {
+        for (seconds, text, formatted) in [
             (0, "1970", "1970-01-01T00:00:00.000-00:00"),
             (
                 -62_135_596_800,
@@ -138,11 +142,14 @@ mod tests {
         ] {
             let instant = Instant::parse(text).expect(text);
             assert_eq!(instant, Instant(seconds * NANOS_PER_SECOND), "{text}");
-            assert_eq!(instant.to_string(), printed);
-            assert_eq!(Instant::parse(printed), Some(instant));
+            assert_eq!(instant.to_string(), formatted);
+            assert_eq!(Instant::parse(formatted), Some(instant));
         }
-        let fine = Instant::parse("1970-01-01T01:00:00.000001500+01:00").unwrap();
-        assert_eq!(fine.to_string(), "1970-01-01T00:00:00.000001500-00:00");
+        let nanosecond_instant = Instant::parse("1970-01-01T01:00:00.000001500+01:00").unwrap();
+        assert_eq!(
+            nanosecond_instant.to_string(),
+            "1970-01-01T00:00:00.000001500-00:00"
+        );
         for text in ["", "12", "2026-13-01", "2026-01-01T25", "2026-1-1-1"] {
             assert_eq!(Instant::parse(text), None, "{text}");
         }

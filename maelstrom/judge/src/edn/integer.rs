@@ -73,10 +73,10 @@ impl Ord for BigInt {
     fn cmp(&self, other: &Self) -> Ordering {
         // Of two integers with the same sign, the longer one is farther from zero.
         let (a, b) = (&self.text, &other.text);
-        let by_size = (a.len(), a).cmp(&(b.len(), b));
+        let by_magnitude = (a.len(), a).cmp(&(b.len(), b));
         match (self.is_negative(), other.is_negative()) {
-            (false, false) => by_size,
-            (true, true) => by_size.reverse(),
+            (false, false) => by_magnitude,
+            (true, true) => by_magnitude.reverse(),
             (is_negative, is_other_negative) => is_other_negative.cmp(&is_negative),
         }
     }

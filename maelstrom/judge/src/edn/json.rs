@@ -2,8 +2,8 @@
 //!
 //! `serde_json` converts integers beyond 64 bits to floats, which loses digits. Its `arbitrary_precision` feature
 //! avoids that, but breaks the tagged enums that nodes use for their messages. This module therefore represents such an
-//! integer as an object with the single field [`BIG_INTEGER`], and converts the object back to an integer when writing
-//! JSON.
+//! integer as an object with the single field [`BIG_INTEGER_FIELD`], and converts the object back to an integer when
+//! writing JSON.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -13,10 +13,10 @@ use serde_json::{Map, Value as Json};
 use super::{Cells, Notation, Reader, Value};
 
 /// The field that holds the digits of an integer beyond 64 bits.
-const BIG_INTEGER: &str = "$eddy::integer";
+const BIG_INTEGER_FIELD: &str = "$eddy::integer";
 
 /// Integer literals up to this length in bytes always fit into 64 bits.
-const SAFE_LENGTH: usize = 19;
+const MAX_SAFE_INTEGER_LENGTH: usize = 19;
 
 /// Parses JSON text without losing the precision of large integers.
 ///
@@ -29,15 +29,15 @@ pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
         return Ok(json);
     }
     let mut cells = Cells::default();
-    let exact = Reader::exact(text, Notation::Json).value(&mut cells);
-    Ok(exact.map_or(json, |exact| cells.value(exact).to_json()))
+    let parsed = Reader::exact(text, Notation::Json).value(&mut cells);
+    Ok(parsed.map_or(json, |cell| cells.value(cell).to_json()))
 }
 
 /// Returns whether `text` contains a sequence of digits that might not fit into 64 bits.
 fn has_long_number(text: &str) -> bool {
     text.as_bytes()
         .split(|byte| !matches!(byte, b'0'..=b'9' | b'-'))
-        .any(|number| number.len() > SAFE_LENGTH)
+        .any(|number| number.len() > MAX_SAFE_INTEGER_LENGTH)
 }
 
 /// Serializes a JSON value that came from [`parse_json`] or [`Value::to_json`](super::Value::to_json).
@@ -49,18 +49,21 @@ pub fn json_text(json: &Json) -> String {
 
 /// Returns whether a value from [`parse_json`] is an integer, of any size.
 pub fn is_json_integer(json: &Json) -> bool {
-    json.is_i64() || json.is_u64() || big_integer(json).is_some()
+    json.is_i64() || json.is_u64() || big_integer_digits(json).is_some()
 }
 
 /// Returns the digits if `json` represents an integer beyond 64 bits.
-pub(super) fn big_integer(json: &Json) -> Option<&str> {
+pub(super) fn big_integer_digits(json: &Json) -> Option<&str> {
     let fields = json.as_object().filter(|fields| fields.len() == 1)?;
-    fields.get(BIG_INTEGER)?.as_str()
+    fields.get(BIG_INTEGER_FIELD)?.as_str()
 }
 
 /// Returns the JSON value that represents an integer beyond 64 bits.
-pub(super) fn from_digits(digits: String) -> Json {
-    Json::Object(Map::from_iter([(BIG_INTEGER.to_owned(), digits.into())]))
+pub(super) fn big_integer_from_digits(digits: String) -> Json {
+    Json::Object(Map::from_iter([(
+        BIG_INTEGER_FIELD.to_owned(),
+        digits.into(),
+    )]))
 }
 
 /// Appends the JSON text of a value to `out`.
@@ -76,7 +79,7 @@ fn write_json(json: &Json, out: &mut String) {
             }
             out.push(']');
         }
-        Json::Object(fields) => match big_integer(json) {
+        Json::Object(fields) => match big_integer_digits(json) {
             Some(digits) => out.push_str(digits),
             None => write_fields(fields, out),
         },
@@ -103,16 +106,16 @@ pub fn write_fields<'a>(
 
 /// Appends `text` to `out` as a quoted and escaped JSON string.
 pub(crate) fn write_json_text(text: &str, out: &mut String) {
-    let is_special = |byte: u8| matches!(byte, b'"' | b'\\' | 0..=0x1f);
+    let needs_escape = |byte: u8| matches!(byte, b'"' | b'\\' | 0..=0x1f);
     let mut rest = text;
     out.push('"');
-    while let Some(at) = rest.bytes().position(is_special) {
-        out.push_str(&rest[..at]);
-        match rest.as_bytes()[at] {
+    while let Some(index) = rest.bytes().position(needs_escape) {
+        out.push_str(&rest[..index]);
+        match rest.as_bytes()[index] {
             byte @ (b'"' | b'\\') => out.extend(['\\', char::from(byte)]),
             byte => out.push_str(&format!("\\u{byte:04x}")),
         }
-        rest = &rest[at + 1..];
+        rest = &rest[index + 1..];
     }
     out.push_str(rest);
     out.push('"');
@@ -120,7 +123,7 @@ pub(crate) fn write_json_text(text: &str, out: &mut String) {
 
 /// Returns the entries of a map as JSON fields, sorted by the text of their keys. If several keys
 /// have the same text, the last one wins.
-pub(super) fn fields(entries: &super::Map) -> Vec<(Cow<'_, str>, &Value)> {
+pub(super) fn sorted_fields(entries: &super::Map) -> Vec<(Cow<'_, str>, &Value)> {
     let mut fields: Vec<_> = entries.iter().map(|(k, v)| (key_text(k), v)).collect();
     if !fields.is_sorted_by(|(a, _), (b, _)| a < b) {
         fields.reverse();
@@ -166,13 +169,14 @@ impl Value {
             Value::Set(items) => write_items(&mut items.iter()),
             Value::Map(entries) => {
                 out.push('{');
-                for (i, (name, value)) in fields(entries).into_iter().enumerate() {
+                for (i, (name, value)) in sorted_fields(entries).into_iter().enumerate() {
                     out.push_str(if i > 0 { comma } else { "" });
                     // Omit the quotes even around a numeric field name. It is unambiguous, because
                     // field names are always strings.
-                    match human_readable && !name.is_empty() && name.chars().all(is_part_of_word) {
-                        true => out.push_str(&name),
-                        false => write_json_text(&name, out),
+                    if human_readable && !name.is_empty() && name.chars().all(is_word_char) {
+                        out.push_str(&name);
+                    } else {
+                        write_json_text(&name, out);
                     }
                     out.push_str(colon);
                     value.write_like_json(human_readable, out);
@@ -195,10 +199,10 @@ impl Value {
 /// Returns whether `text` is unambiguous without quotes.
 fn is_word(text: &str) -> bool {
     let is_constant = matches!(text, "true" | "false" | "null");
-    text.starts_with(char::is_alphabetic) && text.chars().all(is_part_of_word) && !is_constant
+    text.starts_with(char::is_alphabetic) && text.chars().all(is_word_char) && !is_constant
 }
 
-fn is_part_of_word(c: char) -> bool {
+fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '-' | '_')
 }
 
@@ -207,7 +211,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn integers_of_any_size_keep_every_digit() {
+    fn big_integers_round_trip_exactly() {
         let text = concat!(
             r#"{"a":[1208925819614629174706176,-340282366920938463463374607431768211456],"#,
             r#""b":"9 \" 99999999999999999999","c":18446744073709551615,"d":-9223372036854775808,"#,

@@ -17,8 +17,8 @@ pub struct Map(Arc<[(Value, Value)]>);
 impl Map {
     /// Returns the value for `key`.
     pub fn get(&self, key: &Value) -> Option<&Value> {
-        let place = self.0.binary_search_by(|(k, _)| k.cmp(key)).ok()?;
-        Some(&self.0[place].1)
+        let index = self.0.binary_search_by(|(k, _)| k.cmp(key)).ok()?;
+        Some(&self.0[index].1)
     }
 
     /// Returns whether the map contains `key`.
@@ -67,7 +67,7 @@ impl Map {
     }
 
     /// Creates a map. If a key appears more than once, the last entry wins.
-    fn of_entries(mut entries: Vec<(Value, Value)>) -> Map {
+    fn from_entries(mut entries: Vec<(Value, Value)>) -> Map {
         entries.sort_by(|(a, _), (b, _)| a.cmp(b));
         entries.dedup_by(|later, earlier| {
             let are_equal = later.0 == earlier.0;
@@ -98,7 +98,7 @@ impl<'a> IntoIterator for &'a Map {
 impl FromIterator<(Value, Value)> for Map {
     /// Creates a map. If a key appears more than once, the last entry wins.
     fn from_iter<I: IntoIterator<Item = (Value, Value)>>(entries: I) -> Map {
-        Map::of_entries(entries.into_iter().collect())
+        Map::from_entries(entries.into_iter().collect())
     }
 }
 

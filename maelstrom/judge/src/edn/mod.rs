@@ -227,13 +227,13 @@ impl Value {
     /// Looks up each of the space-separated `names` in a map, ignoring case, and returns the values found in the map's
     /// order.
     pub(crate) fn fields<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
-        let is_known = |name: &str| {
+        let is_wanted = |name: &str| {
             names
                 .split(' ')
-                .any(|known| known.eq_ignore_ascii_case(name))
+                .any(|wanted_name| wanted_name.eq_ignore_ascii_case(name))
         };
         let fields = self.as_map().into_iter().flatten();
-        let fields = fields.filter(move |(name, _)| name.as_name().is_some_and(is_known));
+        let fields = fields.filter(move |(name, _)| name.as_name().is_some_and(is_wanted));
         fields.map(|(_, value)| value)
     }
 
@@ -241,9 +241,9 @@ impl Value {
     /// only substitute an equal value. Sequences that contain only numbers, booleans and `nil` are
     /// skipped.
     pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
-        let is_plain = |value: &Value| value.rank() <= Value::Float(Float(0.0)).rank();
+        let is_scalar = |value: &Value| value.type_rank() <= Value::Float(Float(0.0)).type_rank();
         match self {
-            Value::List(items) | Value::Vector(items) if !items.iter().all(is_plain) => {
+            Value::List(items) | Value::Vector(items) if !items.iter().all(is_scalar) => {
                 Arc::make_mut(items).iter_mut().for_each(replace);
             }
             Value::Map(entries) => {
@@ -275,7 +275,7 @@ impl Value {
             Json::String(s) => Value::from(s.as_str()),
             Json::Array(items) => Value::Vector(items.iter().map(Value::from_json).collect()),
             Json::Object(entries) => {
-                if let Some(integer) = json::big_integer(json).and_then(Value::integer) {
+                if let Some(integer) = json::big_integer_digits(json).and_then(Value::integer) {
                     return integer;
                 }
                 let entries = entries
@@ -289,26 +289,33 @@ impl Value {
     /// Converts this value to JSON for [`json_text`]. Keywords become strings without a colon,
     /// sequences become arrays, and map keys become strings.
     pub fn to_json(&self) -> serde_json::Value {
-        self.as_json(json::from_digits)
+        self.to_json_with(json::big_integer_from_digits)
     }
 
     /// Like `to_json`, but integers beyond 64 bits become strings, so that any JSON serializer can write the result.
     pub fn to_plain_json(&self) -> serde_json::Value {
-        self.as_json(serde_json::Value::String)
+        self.to_json_with(serde_json::Value::String)
     }
 
-    /// Converts this value to JSON. `big` converts the digits of an integer beyond 64 bits.
-    fn as_json(&self, big: fn(String) -> serde_json::Value) -> serde_json::Value {
+    /// Converts this value to JSON. `convert_big_integer` converts the digits of an integer beyond 64 bits.
+    fn to_json_with(
+        &self,
+        convert_big_integer: fn(String) -> serde_json::Value,
+    ) -> serde_json::Value {
         use serde_json::Value as Json;
         let array = |items: &mut dyn Iterator<Item = &Value>| {
-            Json::Array(items.map(|item| item.as_json(big)).collect())
+            Json::Array(
+                items
+                    .map(|item| item.to_json_with(convert_big_integer))
+                    .collect(),
+            )
         };
         match self {
             Value::Nil => Json::Null,
             Value::Bool(b) => Json::Bool(*b),
             Value::Int(n) => serde_json::Number::from_i128(n.get())
-                .map_or_else(|| big(n.to_string()), Json::Number),
-            Value::BigInt(n) => big(n.to_string()),
+                .map_or_else(|| convert_big_integer(n.to_string()), Json::Number),
+            Value::BigInt(n) => convert_big_integer(n.to_string()),
             Value::Float(Float(x)) => {
                 serde_json::Number::from_f64(*x).map_or(Json::Null, Json::Number)
             }
@@ -316,16 +323,18 @@ impl Value {
             Value::List(items) | Value::Vector(items) => array(&mut items.iter()),
             Value::Set(items) => array(&mut items.iter()),
             Value::Map(entries) => {
-                let fields = json::fields(entries).into_iter();
-                let fields = fields.map(|(name, value)| (name.into_owned(), value.as_json(big)));
+                let fields = json::sorted_fields(entries).into_iter();
+                let fields = fields.map(|(name, value)| {
+                    (name.into_owned(), value.to_json_with(convert_big_integer))
+                });
                 Json::Object(fields.collect())
             }
-            Value::Tagged(tagged) => tagged.1.as_json(big),
+            Value::Tagged(tagged) => tagged.1.to_json_with(convert_big_integer),
         }
     }
 
     /// Returns the sort rank of this value's type.
-    fn rank(&self) -> u8 {
+    fn type_rank(&self) -> u8 {
         match self {
             Value::Nil => 0,
             Value::Bool(_) => 1,
@@ -359,7 +368,7 @@ impl Ord for Value {
                 let number = |value: &Value| value.as_number().map(Float);
                 number(self)
                     .cmp(&number(other))
-                    .then(self.rank().cmp(&other.rank()))
+                    .then(self.type_rank().cmp(&other.type_rank()))
             }
             (Value::Str(a), Value::Str(b))
             | (Value::Keyword(a), Value::Keyword(b))
@@ -368,7 +377,7 @@ impl Ord for Value {
             (Value::Map(a), Value::Map(b)) => a.cmp(b),
             (Value::Set(a), Value::Set(b)) => a.cmp(b),
             (Value::Tagged(a), Value::Tagged(b)) => a.cmp(b),
-            _ => self.rank().cmp(&other.rank()),
+            _ => self.type_rank().cmp(&other.type_rank()),
         }
     }
 }
@@ -397,7 +406,7 @@ impl Eq for Value {}
 
 impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.rank().hash(state);
+        self.type_rank().hash(state);
         match self {
             Value::Nil => {}
             Value::Bool(b) => b.hash(state),

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use super::atom::{lenient_constant, looks_numeric, number};
+use super::atom::{looks_numeric, parse_lenient_constant, parse_number};
 use super::{Cell, Cells, Float, Instant, Map, Value};
 
 /// The maximum nesting depth of EDN and JSON values. Each consecutive `#_` counts as a level. The
@@ -121,18 +121,18 @@ impl<'t> Reader<'t> {
 
     /// Returns an error for a malformed value at the current position. For JSON input, the error uses `serde_json`'s
     /// explanation instead of `message`.
-    fn malformed(&self, message: &str) -> ParseError {
+    fn malformed_value_error(&self, message: &str) -> ParseError {
         let mut json =
             serde_json::Deserializer::from_str(self.rest()).into_iter::<serde_json::Value>();
         let Some(Err(error)) = json.next().filter(|_| self.notation == Notation::Json) else {
             return self.error(message);
         };
         let lines = self.rest().split_inclusive('\n').take(error.line() - 1);
-        let before = lines.map(str::len).sum::<usize>() + error.column();
+        let error_offset = lines.map(str::len).sum::<usize>() + error.column();
         let text = error.to_string();
         let reason = text.split(" at line ").next().unwrap_or_default();
         ParseError {
-            offset: self.place.at + before.saturating_sub(1),
+            offset: self.place.at + error_offset.saturating_sub(1),
             message: format!("this is not JSON: {reason}"),
         }
     }
@@ -144,9 +144,9 @@ impl<'t> Reader<'t> {
     /// Consumes `text` if the input continues with it, and returns whether it was consumed. `text` must not contain
     /// line breaks.
     pub fn skip(&mut self, text: &[u8]) -> bool {
-        let follows = self.text.as_bytes()[self.place.at..].starts_with(text);
-        self.place.at += if follows { text.len() } else { 0 };
-        follows
+        let is_match = self.text.as_bytes()[self.place.at..].starts_with(text);
+        self.place.at += if is_match { text.len() } else { 0 };
+        is_match
     }
 
     fn bump(&mut self) -> Option<char> {
@@ -166,10 +166,10 @@ impl<'t> Reader<'t> {
                 _ => break,
             }
         }
-        self.next_after_space()
+        self.next_token_slow()
     }
 
-    fn next_after_space(&mut self) -> Result<Option<u8>, ParseError> {
+    fn next_token_slow(&mut self) -> Result<Option<u8>, ParseError> {
         while let Some(byte) = self.peek() {
             let rest = self.rest();
             match byte {
@@ -182,7 +182,7 @@ impl<'t> Reader<'t> {
                 }
                 b'#' if rest.starts_with("#_") && self.notation == Notation::Edn => {
                     self.place.at += 2;
-                    self.descend()?;
+                    self.increase_depth()?;
                     self.value(&mut Cells::default())?;
                     self.depth -= 1;
                     continue;
@@ -212,14 +212,15 @@ impl<'t> Reader<'t> {
         let Some(byte) = self.next_token()? else {
             return Err(self.error("expected a value, found the end"));
         };
-        let Some((cell, length)) = integer(&self.text.as_bytes()[self.place.at..]) else {
-            return self.other_value(byte, cells);
+        let Some((cell, length)) = parse_small_integer(&self.text.as_bytes()[self.place.at..])
+        else {
+            return self.read_non_integer(byte, cells);
         };
         self.place.at += length;
         Ok(cell)
     }
 
-    fn descend(&mut self) -> Result<(), ParseError> {
+    fn increase_depth(&mut self) -> Result<(), ParseError> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
             return Err(self.error(format!("values nested more than {MAX_DEPTH} deep")));
@@ -227,22 +228,22 @@ impl<'t> Reader<'t> {
         Ok(())
     }
 
-    fn other_value(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
-        self.descend()?;
+    fn read_non_integer(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
+        self.increase_depth()?;
         let value = match (byte, self.notation) {
-            (b'"', _) => self.string(cells),
-            (b'[', _) | (b'(', Notation::Edn) => self.list(cells, byte == b'['),
-            (b'{', _) => self.map(cells),
+            (b'"', _) => self.read_string(cells),
+            (b'[', _) | (b'(', Notation::Edn) => self.read_list(cells, byte == b'['),
+            (b'{', _) => self.read_map(cells),
             (b':', Notation::Edn) => {
                 self.place.at += 1;
                 Ok(cells.keyword(self.token()))
             }
-            (b'\\', Notation::Edn) => self.character(cells),
-            (b'#', Notation::Edn) => self.dispatch(cells),
+            (b'\\', Notation::Edn) => self.read_character(cells),
+            (b'#', Notation::Edn) => self.read_hash_form(cells),
             (b')' | b']' | b'}', Notation::Edn) => {
                 Err(self.error("expected a value, found a closing bracket"))
             }
-            _ => self.atom(cells),
+            _ => self.read_atom(cells),
         };
         self.depth -= 1;
         value
@@ -250,7 +251,7 @@ impl<'t> Reader<'t> {
 
     /// Reads values up to the closing bracket, and pushes them onto the stack `self.elements`. Returns the stack index
     /// of the first value.
-    fn elements(&mut self, close: u8, cells: &mut Cells) -> Result<usize, ParseError> {
+    fn read_elements(&mut self, close: u8, cells: &mut Cells) -> Result<usize, ParseError> {
         self.place.at += 1;
         let start = self.elements.len();
         loop {
@@ -287,25 +288,25 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn list(&mut self, cells: &mut Cells, is_vector: bool) -> Result<Cell, ParseError> {
-        let start = self.elements(if is_vector { b']' } else { b')' }, cells)?;
+    fn read_list(&mut self, cells: &mut Cells, is_vector: bool) -> Result<Cell, ParseError> {
+        let start = self.read_elements(if is_vector { b']' } else { b')' }, cells)?;
         let list = cells.sequence(&self.elements[start..], is_vector);
         self.elements.truncate(start);
         Ok(list)
     }
 
     /// Reads the contents of a map or set as full `Value`s. Nested lists are removed from `cells` afterward.
-    fn values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
-        let before = cells.elements();
-        let start = self.elements(b'}', cells)?;
+    fn read_braced_values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
+        let initial_element_count = cells.element_count();
+        let start = self.read_elements(b'}', cells)?;
         let values = self.elements.drain(start..);
         let values = values.map(|value| cells.value(value)).collect();
-        cells.forget_elements(before);
+        cells.truncate_elements(initial_element_count);
         Ok(values)
     }
 
-    fn map(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
-        let values = self.values(cells)?;
+    fn read_map(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
+        let values = self.read_braced_values(cells)?;
         if values.len() % 2 != 0 {
             return Err(self.error("a map needs a value for every key"));
         }
@@ -314,7 +315,7 @@ impl<'t> Reader<'t> {
         Ok(cells.other(Value::Map(entries.collect::<Map>())))
     }
 
-    fn string(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
+    fn read_string(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         let start = self.place;
         self.place.at += 1;
         let rest = self.rest();
@@ -329,20 +330,20 @@ impl<'t> Reader<'t> {
         loop {
             match self.bump() {
                 Some('"') => return Ok(cells.str(&text)),
-                Some('\\') => text.push(self.escaped()?),
+                Some('\\') => text.push(self.read_escape()?),
                 Some(c) if c >= ' ' || self.notation == Notation::Edn => {
                     self.place.line += u32::from(c == '\n');
                     text.push(c);
                 }
                 _ => {
                     self.place = start;
-                    return Err(self.malformed("unterminated string"));
+                    return Err(self.malformed_value_error("unterminated string"));
                 }
             }
         }
     }
 
-    fn escaped(&mut self) -> Result<char, ParseError> {
+    fn read_escape(&mut self) -> Result<char, ParseError> {
         Ok(match self.bump() {
             Some('n') => '\n',
             Some('t') => '\t',
@@ -350,12 +351,13 @@ impl<'t> Reader<'t> {
             Some('b') => '\u{8}',
             Some('f') => '\u{c}',
             Some('u') => {
-                let first = self.four_digits()?;
-                let is_pair = (0xd800..0xdc00).contains(&first) && self.rest().starts_with("\\u");
+                let first = self.read_four_hex_digits()?;
+                let is_surrogate_pair =
+                    (0xd800..0xdc00).contains(&first) && self.rest().starts_with("\\u");
                 let mut code = first;
-                if is_pair {
+                if is_surrogate_pair {
                     self.place.at += 2;
-                    let second = self.four_digits()?.wrapping_sub(0xdc00) % 0x400;
+                    let second = self.read_four_hex_digits()?.wrapping_sub(0xdc00) % 0x400;
                     code = 0x10000 + ((first - 0xd800) << 10) + second;
                 }
                 // Replace an unpaired surrogate, which is not a valid character.
@@ -366,7 +368,7 @@ impl<'t> Reader<'t> {
         })
     }
 
-    fn four_digits(&mut self) -> Result<u32, ParseError> {
+    fn read_four_hex_digits(&mut self) -> Result<u32, ParseError> {
         let digits = self.rest().get(..4);
         let code = digits.and_then(|digits| u32::from_str_radix(digits, 16).ok());
         let code = code.ok_or_else(|| self.error("\\u needs four hexadecimal digits"))?;
@@ -374,7 +376,7 @@ impl<'t> Reader<'t> {
         Ok(code)
     }
 
-    fn character(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
+    fn read_character(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         self.place.at += 1;
         let start = self.rest();
         let Some(first) = self.bump() else {
@@ -398,10 +400,10 @@ impl<'t> Reader<'t> {
     }
 
     /// Reads a form that starts with `#`: a set, a tagged value, or a special float such as `##Inf`.
-    fn dispatch(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
+    fn read_hash_form(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         self.place.at += 1;
         if self.peek() == Some(b'{') {
-            let values = self.values(cells)?;
+            let values = self.read_braced_values(cells)?;
             return Ok(cells.other(Value::set(values)));
         }
         let tag = self.token();
@@ -426,18 +428,21 @@ impl<'t> Reader<'t> {
     /// Consumes the input up to the next delimiter.
     pub fn token(&mut self) -> &'t str {
         let rest = self.rest();
-        let is_end = |c: char| match c {
+        let is_delimiter = |c: char| match c {
             ',' | '(' | ')' | '[' | ']' | '{' | '}' | '"' | ';' => true,
             ':' => self.notation == Notation::Json,
             c => c.is_whitespace(),
         };
-        let letters = rest.bytes().take_while(u8::is_ascii_lowercase).count();
-        let end = letters + rest[letters..].find(is_end).unwrap_or(rest.len() - letters);
+        let letter_count = rest.bytes().take_while(u8::is_ascii_lowercase).count();
+        let end = letter_count
+            + rest[letter_count..]
+                .find(is_delimiter)
+                .unwrap_or(rest.len() - letter_count);
         self.place.at += end;
         &rest[..end]
     }
 
-    fn atom(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
+    fn read_atom(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         let start = self.place;
         let token = self.token();
         let is_json = self.notation == Notation::Json;
@@ -446,9 +451,9 @@ impl<'t> Reader<'t> {
             "null" if is_json => Some(Value::Nil),
             "true" => Some(Value::Bool(true)),
             "false" => Some(Value::Bool(false)),
-            _ if looks_numeric(token) => number(token),
+            _ if looks_numeric(token) => parse_number(token),
             _ if is_json => None,
-            _ if self.is_lenient => Some(lenient_constant(token)),
+            _ if self.is_lenient => Some(parse_lenient_constant(token)),
             _ => Some(Value::Symbol(token.into())),
         };
         match value {
@@ -467,7 +472,7 @@ impl<'t> Reader<'t> {
             }
             None => {
                 self.place = start;
-                Err(self.malformed(&format!("'{token}' is not a number")))
+                Err(self.malformed_value_error(&format!("'{token}' is not a number")))
             }
         }
     }
@@ -475,24 +480,25 @@ impl<'t> Reader<'t> {
 
 /// Parses a short decimal integer at the start of `bytes`. Returns its cell and its length in bytes.
 #[inline]
-fn integer(bytes: &[u8]) -> Option<(Cell, usize)> {
-    let sign = usize::from(bytes[0] == b'-');
+fn parse_small_integer(bytes: &[u8]) -> Option<(Cell, usize)> {
+    let sign_length = usize::from(bytes[0] == b'-');
     let mut n = 0_i64;
-    let mut at = sign;
-    while let Some(digit) = bytes.get(at).filter(|byte| byte.is_ascii_digit()) {
+    let mut length = sign_length;
+    while let Some(digit) = bytes.get(length).filter(|byte| byte.is_ascii_digit()) {
         n = n * 10 + i64::from(digit - b'0');
-        at += 1;
-        if at > 17 {
+        length += 1;
+        if length > 17 {
             return None;
         }
     }
-    let is_end =
+    let is_delimiter =
         |byte: &u8| byte.is_ascii_whitespace() || matches!(byte, b',' | b'}' | b']' | b')');
     // Leave numbers such as 007 and 1.5 to the general parser.
-    let is_plain = at > sign && (bytes[sign] != b'0' || at == sign + 1);
-    if !is_plain || !bytes.get(at).is_none_or(is_end) {
+    let is_plain =
+        length > sign_length && (bytes[sign_length] != b'0' || length == sign_length + 1);
+    if !is_plain || !bytes.get(length).is_none_or(is_delimiter) {
         return None;
     }
-    let n = if sign == 1 { -n } else { n };
-    Some((Cell::int(n)?, at))
+    let n = if sign_length == 1 { -n } else { n };
+    Some((Cell::int(n)?, length))
 }

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn written_value_reads_back_the_same() {
+fn values_round_trip_through_text() {
     for text in [
         "nil",
         "[1 -2 3.5 1.0E10 170141183460469231731687303715884105727N]",
@@ -20,8 +20,8 @@ fn written_value_reads_back_the_same() {
 }
 
 #[test]
-fn equal_values_may_be_written_in_several_ways() {
-    for (one, other) in [
+fn equivalent_literals_parse_to_equal_values() {
+    for (left, right) in [
         ("(1 2)", "[1 2]"),
         ("{[1] 2}", "{(1) 2}"),
         (r"\u0041", r"\A"),
@@ -32,16 +32,16 @@ fn equal_values_may_be_written_in_several_ways() {
             r#"#inst "2026-12-23T01:00:00.000+01:00""#,
         ),
     ] {
-        let (one, other) = (parse(one).expect(one), parse(other).expect(other));
-        assert_eq!(one, other);
-        assert_eq!(one.cmp(&other), Ordering::Equal);
+        let (left, right) = (parse(left).expect(left), parse(right).expect(right));
+        assert_eq!(left, right);
+        assert_eq!(left.cmp(&right), Ordering::Equal);
     }
-    for (one, other) in [
+    for (left, right) in [
         ("0.1M", "0.1000000000000000055M"),
         ("1", "1.0"),
         ("#{1}", "[1]"),
     ] {
-        assert_ne!(parse(one).expect(one), parse(other).expect(other));
+        assert_ne!(parse(left).expect(left), parse(right).expect(right));
     }
     assert_eq!(parse("[0.1M (1)]").unwrap().to_string(), "[0.1M (1)]");
 }
@@ -83,7 +83,7 @@ fn integers_of_any_size_are_ordered_by_value() {
 }
 
 #[test]
-fn integers_and_floats_ascend_together() {
+fn integers_and_floats_sort_numerically() {
     let quantiles = parse("{1 :max, 0.99 :c, 0 :min, 0.5 :b}").unwrap();
     assert_eq!(quantiles.to_string(), "{0 :min, 0.5 :b, 0.99 :c, 1 :max}");
     let big = format!("1{}", "0".repeat(40));
@@ -93,7 +93,7 @@ fn integers_and_floats_ascend_together() {
 }
 
 #[test]
-fn in_order_entries_parse_back_as_a_map() {
+fn in_order_wrapper_preserves_order_and_parses_as_map() {
     let entries = || {
         vec![
             ("workload", parse("{:b 1}").unwrap()),
@@ -108,7 +108,7 @@ fn in_order_entries_parse_back_as_a_map() {
 }
 
 #[test]
-fn map_keeps_the_last_entry_of_a_duplicate_key() {
+fn last_entry_wins_for_duplicate_keys() {
     let mut map =
         Map::from([(2, 1), (1, 2), (2, 3)].map(|(k, v)| (Value::from(k), Value::from(v))));
     assert_eq!(Value::Map(map.clone()), parse("{1 2, 2 3}").unwrap());

@@ -12,11 +12,11 @@ pub(crate) fn plain(word: &str) -> String {
 /// Looks up `word` in a table, ignoring case and punctuation. Each row holds a result and a space-separated list of its
 /// normalized spellings.
 pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
-    let plain = plain(word);
-    let found = table
+    let normalized = plain(word);
+    let row = table
         .iter()
-        .find(|(_, words)| words.split(' ').any(|word| word == plain));
-    found.map(|(meaning, _)| *meaning)
+        .find(|(_, words)| words.split(' ').any(|word| word == normalized));
+    row.map(|(meaning, _)| *meaning)
 }
 
 impl Value {
@@ -44,7 +44,7 @@ mod tests {
     use crate::notation::value;
 
     #[test]
-    fn value_is_written_like_json_without_needless_quotes() {
+    fn words_omits_unnecessary_quotes() {
         for (edn, words) in [
             ("nil", "nothing"),
             (":net-timeout", "net-timeout"),

@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter, Write};
 use super::{Float, Value};
 
 /// The maximum line width in columns. A collection is wrapped only if it does not fit into the rest of its line.
-const WIDTH: usize = 80;
+const LINE_WIDTH: usize = 80;
 
 impl Display for Value {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -24,10 +24,14 @@ impl Display for InOrder<'_> {
         for (i, (key, value)) in self.0.iter().enumerate() {
             if i > 0 {
                 f.write_char(',')?;
-                space(column, f)?;
+                write_separator(column, f)?;
             }
             write!(f, ":{key} ")?;
-            write_value(value, column.map(|at| at + key.chars().count() + 2), f)?;
+            write_value(
+                value,
+                column.map(|start| start + key.chars().count() + 2),
+                f,
+            )?;
         }
         f.write_char('}')
     }
@@ -37,8 +41,8 @@ impl Display for InOrder<'_> {
 /// and the value is wrapped if it does not fit.
 fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     let column = column.filter(|column| {
-        let left = WIDTH.saturating_sub(*column);
-        write_value(value, None, &mut Probe { left }).is_err()
+        let remaining = LINE_WIDTH.saturating_sub(*column);
+        write_value(value, None, &mut LengthLimiter { remaining }).is_err()
     });
     match value {
         Value::Nil => out.write_str("nil"),
@@ -49,8 +53,8 @@ fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt
             Err(_) => write!(out, "{n}N"),
         },
         Value::BigInt(n) => write!(out, "{n}N"),
-        Value::Float(x) => float(*x, out),
-        Value::Str(s) => string(s, out),
+        Value::Float(x) => write_float(*x, out),
+        Value::Str(s) => write_string(s, out),
         Value::Keyword(s) => {
             out.write_char(':')?;
             out.write_str(s)
@@ -62,19 +66,19 @@ fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt
             if inner.as_map().is_none() {
                 out.write_char(' ')?;
             }
-            write_value(inner, column.map(|at| at + tag.len() + 1), out)
+            write_value(inner, column.map(|start| start + tag.len() + 1), out)
         }
         Value::Map(entries) => {
             out.write_char('{')?;
-            let column = column.map(|at| at + 1);
+            let column = column.map(|start| start + 1);
             for (i, (key, value)) in entries.iter().enumerate() {
                 if i > 0 {
                     out.write_char(',')?;
-                    space(column, out)?;
+                    write_separator(column, out)?;
                 }
                 write_value(key, None, out)?;
                 out.write_char(' ')?;
-                let column = column.map(|at| at + key.to_string().chars().count() + 1);
+                let column = column.map(|start| start + key.to_string().chars().count() + 1);
                 write_value(value, column, out)?;
             }
             out.write_char('}')
@@ -93,10 +97,10 @@ fn write_items<'a>(
     out: &mut dyn Write,
 ) -> fmt::Result {
     out.write_str(open)?;
-    let column = column.map(|at| at + open.len());
+    let column = column.map(|start| start + open.len());
     for (i, item) in items.enumerate() {
         if i > 0 {
-            space(column, out)?;
+            write_separator(column, out)?;
         }
         write_value(item, column, out)?;
     }
@@ -104,7 +108,7 @@ fn write_items<'a>(
 }
 
 /// Writes the separator between two values: a space, or a line break with indentation to `column`.
-fn space(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
+fn write_separator(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
     match column {
         None => out.write_char(' '),
         Some(column) => write!(out, "\n{:column$}", ""),
@@ -112,7 +116,7 @@ fn space(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
 }
 
 /// Writes a float in Java's format, for compatibility with tools that read Jepsen's files.
-fn float(Float(x): Float, out: &mut dyn Write) -> fmt::Result {
+fn write_float(Float(x): Float, out: &mut dyn Write) -> fmt::Result {
     if x.is_nan() {
         out.write_str("##NaN")
     } else if x.is_infinite() {
@@ -130,33 +134,33 @@ fn float(Float(x): Float, out: &mut dyn Write) -> fmt::Result {
     }
 }
 
-fn string(s: &str, out: &mut dyn Write) -> fmt::Result {
+fn write_string(s: &str, out: &mut dyn Write) -> fmt::Result {
     out.write_char('"')?;
     let mut rest = s;
-    let is_special = |byte: u8| matches!(byte, b'"' | b'\\' | b'\n' | b'\t' | b'\r');
-    while let Some(at) = rest.bytes().position(is_special) {
-        out.write_str(&rest[..at])?;
-        out.write_str(match rest.as_bytes()[at] {
+    let needs_escape = |byte: u8| matches!(byte, b'"' | b'\\' | b'\n' | b'\t' | b'\r');
+    while let Some(index) = rest.bytes().position(needs_escape) {
+        out.write_str(&rest[..index])?;
+        out.write_str(match rest.as_bytes()[index] {
             b'\n' => "\\n",
             b'\t' => "\\t",
             b'\r' => "\\r",
             b'"' => "\\\"",
             _ => "\\\\",
         })?;
-        rest = &rest[at + 1..];
+        rest = &rest[index + 1..];
     }
     out.write_str(rest)?;
     out.write_char('"')
 }
 
 /// A writer that fails once its capacity is exceeded. It measures output without storing it.
-struct Probe {
-    left: usize,
+struct LengthLimiter {
+    remaining: usize,
 }
 
-impl Write for Probe {
+impl Write for LengthLimiter {
     fn write_str(&mut self, s: &str) -> fmt::Result {
-        self.left = self.left.checked_sub(s.len()).ok_or(fmt::Error)?;
+        self.remaining = self.remaining.checked_sub(s.len()).ok_or(fmt::Error)?;
         Ok(())
     }
 }

@@ -6,7 +6,7 @@ use super::{History, Operation};
 use crate::edn::Value;
 
 /// The operation names (`:f`) that registers and key-value stores use.
-const FUNCTIONS: [&str; 6] = ["read", "write", "cas", "get", "put", "append"];
+const KEY_VALUE_FUNCTIONS: [&str; 6] = ["read", "write", "cas", "get", "put", "append"];
 
 impl History {
     /// Returns a copy of the history in which every operation's value is `[key value]`. This supports read/write
@@ -16,14 +16,14 @@ impl History {
     /// Returns `None` if the values already contain the keys, or if the operations do not all store their keys in the
     /// same way.
     pub fn with_keys(&self) -> Option<History> {
-        let mut have_fields = self
+        let mut key_field_flags = self
             .pairs()
             .map(|(invocation, _)| has_key_field(invocation));
-        let first = have_fields.next()??;
-        if have_fields.any(|has_field| has_field != Some(first)) {
+        let first_flag = key_field_flags.next()??;
+        if key_field_flags.any(|has_field| has_field != Some(first_flag)) {
             return None;
         }
-        let mut keyed = History::default();
+        let mut keyed_history = History::default();
         for operation in self.iter() {
             let mut operation = operation.clone();
             if operation.is_client() {
@@ -33,9 +33,9 @@ impl History {
                 operation.extra.retain(|(name, _)| *name != "key");
                 operation.value = Value::vector([key, operation.value]);
             }
-            keyed.push_numbered(operation);
+            keyed_history.push_numbered(operation);
         }
-        Some(keyed)
+        Some(keyed_history)
     }
 }
 
@@ -43,12 +43,12 @@ impl History {
 /// Returns `None` if the key is in the value or the function is unknown.
 fn has_key_field(invocation: &Operation) -> Option<bool> {
     let has_field = key_field(invocation).is_some();
-    let has_no_key_in_value = match (&*invocation.f, pair(&invocation.value)) {
+    let has_no_key_in_value = match (&*invocation.f, as_pair(&invocation.value)) {
         // A cas with a key has the value [key [from to]].
-        ("cas", Some([_, to])) => pair(to).is_none(),
+        ("cas", Some([_, to])) => as_pair(to).is_none(),
         (_, argument) => argument.is_none(),
     };
-    let is_known = FUNCTIONS.contains(&&*invocation.f);
+    let is_known = KEY_VALUE_FUNCTIONS.contains(&&*invocation.f);
     (is_known && (has_field || has_no_key_in_value)).then_some(has_field)
 }
 
@@ -57,6 +57,6 @@ fn key_field(operation: &Operation) -> Option<&Value> {
     operation.extra.iter().find(is_key).map(|(_, key)| key)
 }
 
-fn pair(value: &Value) -> Option<&[Value; 2]> {
+fn as_pair(value: &Value) -> Option<&[Value; 2]> {
     value.as_seq()?.try_into().ok()
 }

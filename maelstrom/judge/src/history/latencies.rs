@@ -43,9 +43,14 @@ impl History {
     /// Returns the latencies of successful (`ok`) operations. If `f` is given, only operations with that function name
     /// are included.
     pub fn ok_latencies(&self, f: Option<&str>) -> Latencies {
-        let by_f = self.latencies.iter();
-        let by_f = by_f.filter(|(name, _)| f.is_none_or(|f| *name == f));
-        let mut latencies: Vec<u64> = by_f.flat_map(|(_, nanos)| nanos).copied().collect();
+        let matching_groups = self
+            .latencies
+            .iter()
+            .filter(|(name, _)| f.is_none_or(|f| *name == f));
+        let mut latencies: Vec<u64> = matching_groups
+            .flat_map(|(_, nanos)| nanos)
+            .copied()
+            .collect();
         latencies.sort_unstable();
         Latencies(latencies)
     }
@@ -56,9 +61,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantile_is_the_value_at_the_floor_of_the_rank() {
-        let of_four = |fraction| quantile(&[1, 2, 3, 4], fraction);
-        assert_eq!([0.0, 0.49, 0.5, 1.0].map(of_four), [1, 2, 3, 4].map(Some));
+    fn quantile_rounds_rank_down() {
+        let quantile_at = |fraction| quantile(&[1, 2, 3, 4], fraction);
+        assert_eq!(
+            [0.0, 0.49, 0.5, 1.0].map(quantile_at),
+            [1, 2, 3, 4].map(Some)
+        );
         assert_eq!(quantile::<u32>(&[], 0.5), None);
     }
 }

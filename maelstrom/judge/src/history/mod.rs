@@ -18,7 +18,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::edn::Value;
-use sharing::Recent;
+use sharing::ValueCache;
 
 pub use crate::external::read::{read_bytes, read_edn, read_file, read_jsonl};
 pub use crate::external::reader::{
@@ -111,10 +111,10 @@ impl Operation {
     /// Returns the class name of the outermost exception, which is used to group exceptions.
     pub fn exception_class(&self) -> Option<String> {
         let exception = self.exception.as_ref()?;
-        let via = exception
+        let class = exception
             .get("via")
-            .and_then(|via| via.as_seq()?.first()?.get("type").cloned());
-        Some(match via {
+            .and_then(|causes| causes.as_seq()?.first()?.get("type").cloned());
+        Some(match class {
             Some(Value::Symbol(class) | Value::Str(class)) => class.to_string(),
             _ => "unknown".to_owned(),
         })
@@ -123,7 +123,7 @@ impl Operation {
 
 /// The history length at which values start to be deduplicated. In a shorter history, the cache would take more memory
 /// than the values.
-const SHARING_THRESHOLD: usize = 1000;
+const DEDUPLICATION_THRESHOLD: usize = 1000;
 
 /// Every operation of a run, in order.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -133,11 +133,11 @@ pub struct History {
     /// completion's invocation.
     counterparts: Vec<Option<u32>>,
     /// The positions of the invocations that have no completion yet.
-    open: BTreeMap<Process, usize>,
+    pending_invocations: BTreeMap<Process, usize>,
     /// The first violation of well-formedness.
-    fault: Option<NotWellFormed>,
+    first_violation: Option<NotWellFormed>,
     /// A cache of recent values, used to deduplicate later ones.
-    recent: Recent,
+    value_cache: ValueCache,
     /// The time of the latest entry.
     end: Duration,
     /// The latencies of `ok` operations in nanoseconds, grouped by function. They are precomputed because every report
@@ -158,7 +158,7 @@ impl History {
     /// Creates an empty history that does not deduplicate values. This is meant for temporary histories.
     pub(crate) fn short_lived() -> History {
         let mut history = History::default();
-        history.recent.is_off = true;
+        history.value_cache.is_disabled = true;
         history
     }
 
@@ -180,23 +180,25 @@ impl History {
 
     fn append(&mut self, mut operation: Operation) -> &Operation {
         let position = self.operations.len();
-        if position >= SHARING_THRESHOLD {
-            self.recent.share(&mut operation.value);
+        if position >= DEDUPLICATION_THRESHOLD {
+            self.value_cache.deduplicate(&mut operation.value);
         }
         // Nemesis entries are not paired, because Jepsen records both the invocation and the completion of a fault as
         // `info`.
         let invocation = match operation.process {
             Process::Nemesis => None,
             process => {
-                let open = match operation.kind {
-                    Kind::Invoke => self.open.insert(process, position),
-                    _ => self.open.remove(&process),
+                let pending_invocation = match operation.kind {
+                    Kind::Invoke => self.pending_invocations.insert(process, position),
+                    _ => self.pending_invocations.remove(&process),
                 };
-                if self.fault.is_none() {
-                    let open = open.map(|open| &self.operations[open]);
-                    self.fault = NotWellFormed::between(open, &operation);
+                if self.first_violation.is_none() {
+                    let pending_invocation =
+                        pending_invocation.map(|position| &self.operations[position]);
+                    self.first_violation =
+                        NotWellFormed::check_entry(pending_invocation, &operation);
                 }
-                open.filter(|_| operation.kind != Kind::Invoke)
+                pending_invocation.filter(|_| operation.kind != Kind::Invoke)
             }
         };
         if let Some(invocation) = invocation {
@@ -208,7 +210,8 @@ impl History {
             }
         }
         self.end = self.end.max(operation.time);
-        self.counterparts.push(invocation.map(|at| at as u32));
+        self.counterparts
+            .push(invocation.map(|position| position as u32));
         self.operations.push(operation);
         &self.operations[position]
     }
@@ -227,7 +230,12 @@ impl History {
     pub fn pairs(&self) -> impl Iterator<Item = (&Operation, Option<&Operation>)> {
         let entries = self.operations.iter().zip(&self.counterparts);
         let invocations = entries.filter(|(op, _)| op.is_client() && op.kind == Kind::Invoke);
-        invocations.map(|(op, at)| (op, at.map(|at| &self.operations[at as usize])))
+        invocations.map(|(op, position)| {
+            (
+                op,
+                position.map(|position| &self.operations[position as usize]),
+            )
+        })
     }
 
     /// Returns the completion of an invocation, if there is one.
@@ -259,8 +267,9 @@ impl History {
         if self.operations.get(index).is_some_and(has_index) {
             return Some(index);
         }
-        let found = self.operations.binary_search_by_key(&index, |op| op.index);
-        found.ok()
+        self.operations
+            .binary_search_by_key(&index, |op| op.index)
+            .ok()
     }
 
     /// Returns the time of the latest entry, or zero if the history is empty.

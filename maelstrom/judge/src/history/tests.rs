@@ -2,7 +2,7 @@ use super::*;
 use crate::check::tests::{history, operation};
 
 #[test]
-fn completion_belongs_to_the_open_invocation_of_its_process() {
+fn completions_are_paired_by_process() {
     let history = history(
         "0 invoke read nil
          1 invoke read nil
@@ -36,8 +36,8 @@ fn completion_without_an_invocation_is_unpaired() {
 }
 
 #[test]
-fn history_is_well_formed_if_each_process_does_one_operation_at_a_time() {
-    for (text, fault) in [
+fn well_formedness_requires_sequential_processes() {
+    for (text, malformed_index) in [
         (
             "0 invoke read nil\n1 invoke read nil\n0 ok read 1\n1 ok read 1",
             None,
@@ -59,12 +59,16 @@ fn history_is_well_formed_if_each_process_does_one_operation_at_a_time() {
         ("0 invoke read nil\n0 ok write nil", Some(1)),
     ] {
         let result = history(text).well_formed();
-        assert_eq!(result.err().map(|error| error.operation), fault, "{text}");
+        assert_eq!(
+            result.err().map(|error| error.operation),
+            malformed_index,
+            "{text}"
+        );
     }
 }
 
 #[test]
-fn operations_keep_the_indices_of_their_file() {
+fn indices_from_file_are_preserved() {
     let line = |index, kind| format!("{{:index {index} :process 0 :type {kind} :f :read}}\n");
     let sparse =
         read_edn(&(line(512, ":invoke") + &line(530, ":ok") + &line(531, ":invoke"))).unwrap();
@@ -80,7 +84,7 @@ fn operations_keep_the_indices_of_their_file() {
 }
 
 #[test]
-fn written_history_reads_back_the_same() {
+fn history_round_trips_through_edn_and_json() {
     let history = history(
         r#"0 invoke txn [[:r 1 nil]] :final? true
            0 info txn nil :error [:timeout "late"] :exception {:via [{:type a.B}]}
@@ -94,10 +98,10 @@ fn written_history_reads_back_the_same() {
 }
 
 #[test]
-fn compact_json_repeats_only_what_json_cannot_represent_and_reads_back_the_same() {
-    let plain = "0 invoke read nil\n0 ok read [1 2]\n1 invoke cas [0 [1 -2]]\n1 fail cas [0 [1 -2]]\n\
+fn compact_json_includes_edn_only_when_needed() {
+    let json_safe_entries = "0 invoke read nil\n0 ok read [1 2]\n1 invoke cas [0 [1 -2]]\n1 fail cas [0 [1 -2]]\n\
                  1 invoke read [0 nil]\n1 ok read [0 nil]\n2 invoke add 3\n2 info add 3\n";
-    let others = r#"0 invoke txn [[:r 1 nil]]
+    let lossy_entries = r#"0 invoke txn [[:r 1 nil]]
         0 ok txn [[:r 1 [2]]]
         0 invoke read nil :final? true
         0 fail read nil :error [:timeout "late"]
@@ -107,11 +111,11 @@ fn compact_json_repeats_only_what_json_cannot_represent_and_reads_back_the_same(
         1 invoke echo "nil"
         1 ok echo {"a" #{1}}
     "#;
-    let others = format!("{}\n", others.trim());
-    for (text, edn_fields) in [
-        (plain.to_owned(), 0),
-        (format!("{plain}{others}"), 8),
-        (format!("{others}{plain}"), 8),
+    let lossy_entries = format!("{}\n", lossy_entries.trim());
+    for (text, edn_field_count) in [
+        (json_safe_entries.to_owned(), 0),
+        (format!("{json_safe_entries}{lossy_entries}"), 8),
+        (format!("{lossy_entries}{json_safe_entries}"), 8),
     ] {
         let history = history(&text);
         let json = history.to_lines(|operation| {
@@ -119,13 +123,13 @@ fn compact_json_repeats_only_what_json_cannot_represent_and_reads_back_the_same(
             operation.write_compact_json(&mut line);
             line
         });
-        assert_eq!(json.matches(r#""edn":"#).count(), edn_fields, "{json}");
+        assert_eq!(json.matches(r#""edn":"#).count(), edn_field_count, "{json}");
         assert_eq!(read_jsonl(&json).unwrap(), history);
     }
 }
 
 #[test]
-fn exception_is_grouped_by_its_outermost_class() {
+fn exception_class_is_the_outermost_class() {
     let op = operation("0 info read nil :exception {:via [{:type a.B} {:type c.D}]}");
     assert_eq!(op.exception_class().as_deref(), Some("a.B"));
     let op = operation("0 info read nil :exception \"odd\"");
@@ -134,7 +138,7 @@ fn exception_is_grouped_by_its_outermost_class() {
 }
 
 #[test]
-fn read_error_names_the_file() {
+fn read_error_includes_file_name() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.txt");
     let expected = history("0 invoke read nil\n0 ok read [1 2]");
@@ -145,16 +149,20 @@ fn read_error_names_the_file() {
 }
 
 #[test]
-fn equal_values_of_a_long_history_share_memory() {
+fn long_history_deduplicates_values() {
     let values = |n: usize| ["[[:append 1 2] [:r \"k\" [1 2]]]", "[[:r \"k\" nil]]"][n % 2];
     let entry = |n| operation(&format!("0 ok txn {}", values(n)));
     let history = History::new((0..1100).map(entry));
     let tail: Vec<_> = history.iter().rev().take(4).map(|op| &op.value).collect();
-    let start = |value: &Value| value.as_seq().map(<[_]>::as_ptr);
-    assert_eq!(start(tail[0]), start(tail[2]));
-    assert_ne!(start(tail[0]), start(tail[1]));
+    let items_pointer = |value: &Value| value.as_seq().map(<[_]>::as_ptr);
+    assert_eq!(items_pointer(tail[0]), items_pointer(tail[2]));
+    assert_ne!(items_pointer(tail[0]), items_pointer(tail[1]));
     let key = |value: &Value| value.as_seq().unwrap().last().unwrap().as_seq().unwrap()[1].clone();
-    let text = |value: &Value| key(value).as_str().map(str::as_ptr);
-    assert_eq!(text(tail[0]), text(tail[1]), "a part of two values");
+    let key_pointer = |value: &Value| key(value).as_str().map(str::as_ptr);
+    assert_eq!(
+        key_pointer(tail[0]),
+        key_pointer(tail[1]),
+        "nested values are shared too"
+    );
     assert_eq!(history, History::new((0..1100).map(entry)));
 }

@@ -33,34 +33,37 @@ impl History {
     ///
     /// Returns an error that names the first operation that violates these rules.
     pub fn well_formed(&self) -> Result<(), NotWellFormed> {
-        self.fault.clone().map_or(Ok(()), Err)
+        self.first_violation.clone().map_or(Ok(()), Err)
     }
 }
 
 impl NotWellFormed {
-    /// Checks whether the entry `next` is allowed, given `open`, the pending invocation of the same process. Returns
+    /// Checks whether the entry `next` is allowed, given `pending`, the pending invocation of the same process. Returns
     /// the violation if it is not.
-    pub(super) fn between(open: Option<&Operation>, next: &Operation) -> Option<NotWellFormed> {
+    pub(super) fn check_entry(
+        pending: Option<&Operation>,
+        next: &Operation,
+    ) -> Option<NotWellFormed> {
         let describe =
             |operation: &Operation| format!("operation {} ({})", operation.index, operation.f);
         let process = next.process;
-        let reason = match (open, next.kind) {
+        let reason = match (pending, next.kind) {
             (None, Kind::Invoke) => return None,
-            (Some(open), Kind::Invoke) => format!(
+            (Some(pending), Kind::Invoke) => format!(
                 "process {process} began {} before {} had completed. A process runs one operation at a time, so \
                  concurrent clients need separate processes",
                 describe(next),
-                describe(open),
+                describe(pending),
             ),
             (None, _) => format!(
                 "process {process} completed {} without having begun it. A completion needs an invocation by the same \
                  process before it",
                 describe(next),
             ),
-            (Some(open), _) if open.f == next.f => return None,
-            (Some(open), _) => format!(
+            (Some(pending), _) if pending.f == next.f => return None,
+            (Some(pending), _) => format!(
                 "process {process} began {} and completed {}. A completion must have the same function as its invocation",
-                describe(open),
+                describe(pending),
                 describe(next),
             ),
         };

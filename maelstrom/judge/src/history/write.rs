@@ -107,23 +107,23 @@ impl Operation {
         self.write_json_object(!is_exact, out);
     }
 
-    fn write_json_object(&self, has_edn: bool, out: &mut String) {
+    fn write_json_object(&self, include_edn: bool, out: &mut String) {
         let (index, time, kind) = (self.index, self.time.as_nanos(), self.kind.name());
-        let head = format_args!("{{\"index\":{index},\"time\":{time},\"type\":\"{kind}\",\"f\":");
-        out.write_fmt(head)
+        let prefix = format_args!("{{\"index\":{index},\"time\":{time},\"type\":\"{kind}\",\"f\":");
+        out.write_fmt(prefix)
             .expect("writing to a string cannot fail");
         write_json_text(&self.f, out);
-        let mut field = |name: &str, value: &Value| {
+        let mut write_field = |name: &str, value: &Value| {
             out.push(',');
             write_json_text(name, out);
             out.push(':');
             value.write_plain_json(out);
         };
-        field("process", &self.process.to_edn());
-        field("value", &self.value);
+        write_field("process", &self.process.to_edn());
+        write_field("value", &self.value);
         self.optional_fields()
-            .for_each(|(name, value)| field(name, value));
-        if has_edn {
+            .for_each(|(name, value)| write_field(name, value));
+        if include_edn {
             out.push_str(",\"edn\":");
             write_json_text(&self.edn_line(), out);
         }

@@ -9,7 +9,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
 use crate::check;
-use crate::database::{Data, Isolation, Step, run};
+use crate::database::{DataType, Isolation, MicroOp, run};
 
 /// The models that both checkers support.
 const MODELS: [&str; 20] = [
@@ -36,7 +36,7 @@ const MODELS: [&str; 20] = [
 ];
 
 /// Converts a history to adya's input format.
-fn as_json_lines(history: &History) -> String {
+fn to_json_lines(history: &History) -> String {
     let lines = history.iter().map(|operation| {
         let line = json!({
             "index": operation.index,
@@ -52,15 +52,15 @@ fn as_json_lines(history: &History) -> String {
 
 /// Returns adya's verdict. If a transaction reads a register and then writes it, Maelstrom and Eddy assume that the
 /// write directly follows the version that was read. `wfr_keys` makes adya assume the same.
-fn verdict_of_adya(history: &adya::History, data: Data, model: &str) -> Verdict {
+fn adya_verdict(history: &adya::History, data_type: DataType, model: &str) -> Verdict {
     let options = Opts {
         models: vec![model.to_owned()],
         wfr_keys: true,
         ..Opts::default()
     };
-    let workload = match data {
-        Data::Lists => Workload::ListAppend,
-        Data::Registers => Workload::RwRegister,
+    let workload = match data_type {
+        DataType::Lists => Workload::ListAppend,
+        DataType::Registers => Workload::RwRegister,
     };
     match adya::check(history, workload, &options).valid {
         Valid::True => Verdict::Valid,
@@ -78,29 +78,33 @@ fn verdicts_on_small_histories_match_adya() {
         Isolation::ReadCommitted,
         Isolation::Unisolated,
     ];
-    let mut verdicts = [0; 3];
+    let mut verdict_counts = [0; 3];
     let mut differences = Vec::new();
     for seed in 0..2_000 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let mut step = || (rng.random_bool(0.5), rng.random_range(0..3));
-        let txns: Vec<Vec<Step>> = (0..4 + seed % 7)
-            .map(|i| (0..1 + (seed + i) % 4).map(|_| step()).collect())
+        let mut random_micro_op = || (rng.random_bool(0.5), rng.random_range(0..3));
+        let txns: Vec<Vec<MicroOp>> = (0..4 + seed % 7)
+            .map(|i| (0..1 + (seed + i) % 4).map(|_| random_micro_op()).collect())
             .collect();
         let schedule: Vec<u8> = (0..120).map(|_| rng.random()).collect();
         let isolation = ISOLATIONS[seed as usize % ISOLATIONS.len()];
-        let data = [Data::Lists, Data::Registers][seed as usize / ISOLATIONS.len() % 2];
-        let history = run(isolation, data, &txns, &schedule);
-        let text = as_json_lines(&history);
-        let other = adya::History::from_json(&text).expect("a history that adya reads");
+        let data_type =
+            [DataType::Lists, DataType::Registers][seed as usize / ISOLATIONS.len() % 2];
+        let history = run(isolation, data_type, &txns, &schedule);
+        let text = to_json_lines(&history);
+        let adya_history = adya::History::from_json(&text).expect("adya can parse the history");
         // Check a quarter of the models, rotating with the seed.
         for model in MODELS.iter().skip(seed as usize / 10 % 4).step_by(4) {
-            let analysis = check(data, &history, model);
-            let (ours, theirs) = (analysis.verdict(), verdict_of_adya(&other, data, model));
-            verdicts[ours as usize] += 1;
-            if ours != theirs {
-                let found = analysis.anomalies();
+            let analysis = check(data_type, &history, model);
+            let (eddy_verdict, expected_verdict) = (
+                analysis.verdict(),
+                adya_verdict(&adya_history, data_type, model),
+            );
+            verdict_counts[eddy_verdict as usize] += 1;
+            if eddy_verdict != expected_verdict {
+                let anomalies = analysis.anomalies();
                 differences.push(format!(
-                    "seed {seed}, {isolation:?}, {data:?}, {model}: {ours:?} here with {found:?}, {theirs:?} there\n{text}"
+                    "seed {seed}, {isolation:?}, {data_type:?}, {model}: {eddy_verdict:?} here with {anomalies:?}, {expected_verdict:?} there\n{text}"
                 ));
             }
         }
@@ -111,9 +115,9 @@ fn verdicts_on_small_histories_match_adya() {
         differences.len(),
         differences[..differences.len().min(3)].join("\n")
     );
-    let [valid, _, invalid] = verdicts;
+    let [valid, _, invalid] = verdict_counts;
     assert!(
         valid > 2_000 && invalid > 2_000,
-        "a one-sided sample: {verdicts:?}"
+        "too few valid or invalid histories: {verdict_counts:?}"
     );
 }

@@ -25,13 +25,13 @@ pub enum Isolation {
 
 /// The type of the value stored under each key.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Data {
+pub enum DataType {
     Lists,
     Registers,
 }
 
 /// A micro-operation of a transaction, as `(is_read, key)`.
-pub type Step = (bool, u64);
+pub type MicroOp = (bool, u64);
 
 /// The stored data. Each key maps to all its writes in order, as `(commit number, value)`. The value of a register is
 /// its last write.
@@ -51,15 +51,16 @@ impl State {
 
     /// Returns the elements of a key as of commit number `commits`.
     fn read(&self, key: u64, commits: u64) -> Vec<u64> {
-        let all = self.keys.get(&key).into_iter().flatten();
-        all.filter(|(commit, _)| *commit <= commits)
+        let writes = self.keys.get(&key).into_iter().flatten();
+        writes
+            .filter(|(commit, _)| *commit <= commits)
             .map(|(_, value)| *value)
             .collect()
     }
 
     /// Returns whether the key was written after commit number `commits`.
     fn was_written_after(&self, key: u64, commits: u64) -> bool {
-        let last = self.keys.get(&key).and_then(|all| all.last());
+        let last = self.keys.get(&key).and_then(|writes| writes.last());
         last.is_some_and(|(commit, _)| *commit > commits)
     }
 }
@@ -72,16 +73,16 @@ struct Client {
     /// The number of commits before the transaction began.
     snapshot: u64,
     reads: Vec<Value>,
-    step: usize,
+    next_op_index: usize,
 }
 
 struct Database {
     isolation: Isolation,
-    data: Data,
+    data_type: DataType,
     state: State,
     history: History,
     /// The number of writes to each key, including writes that have been invoked but not yet applied.
-    written: BTreeMap<u64, u64>,
+    write_counts: BTreeMap<u64, u64>,
     clients: Vec<Client>,
 }
 
@@ -89,29 +90,34 @@ const CLIENTS: u64 = 5;
 
 /// Runs the transactions, and returns the history. Each byte of `schedule` selects the client that takes the next step,
 /// and determines whether a finishing transaction has an unknown outcome.
-pub fn run(isolation: Isolation, data: Data, txns: &[Vec<Step>], schedule: &[u8]) -> History {
-    let idle = |process| Client {
+pub fn run(
+    isolation: Isolation,
+    data_type: DataType,
+    txns: &[Vec<MicroOp>],
+    schedule: &[u8],
+) -> History {
+    let idle_client = |process| Client {
         process,
         txn: vec![],
         snapshot: 0,
         reads: vec![],
-        step: 0,
+        next_op_index: 0,
     };
     let mut database = Database {
         isolation,
-        data,
+        data_type,
         state: State::default(),
         history: History::default(),
-        written: BTreeMap::new(),
-        clients: (0..CLIENTS).map(idle).collect(),
+        write_counts: BTreeMap::new(),
+        clients: (0..CLIENTS).map(idle_client).collect(),
     };
     let mut txns = txns.iter();
     for &choice in schedule {
         let client = usize::from(choice) % CLIENTS as usize;
         if !database.clients[client].txn.is_empty() {
-            database.advance(client, choice / CLIENTS as u8);
+            database.advance_txn(client, choice / CLIENTS as u8);
         } else if let Some(txn) = txns.next() {
-            database.begin(client, txn);
+            database.begin_txn(client, txn);
         }
     }
     database.history
@@ -126,104 +132,114 @@ impl Database {
         )
     }
 
-    fn begin(&mut self, client: usize, steps: &[Step]) {
-        let txn = steps.iter().map(|&(is_read, key)| {
-            let count = self.written.entry(key).or_default();
+    fn begin_txn(&mut self, client: usize, micro_ops: &[MicroOp]) {
+        let txn = micro_ops.iter().map(|&(is_read, key)| {
+            let count = self.write_counts.entry(key).or_default();
             *count += u64::from(!is_read);
             // Switch to a fresh key after every 16 writes.
             let (generation, value) = (count.saturating_sub(1) / 16, *count);
             (is_read, key + 10 * generation, value)
         });
         let txn: Vec<_> = txn.collect();
-        self.record(self.clients[client].process, Kind::Invoke, &txn, &[]);
+        self.record_entry(self.clients[client].process, Kind::Invoke, &txn, &[]);
         let client_state = &mut self.clients[client];
         (client_state.txn, client_state.snapshot) = (txn, self.state.commits);
     }
 
     /// Executes the next micro-operation of a client's transaction, or finishes the transaction if none remain.
-    fn advance(&mut self, client: usize, outcome_sample: u8) {
+    fn advance_txn(&mut self, client: usize, outcome_sample: u8) {
         let is_atomic = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
-        if is_atomic && self.clients[client].step == 0 {
+        if is_atomic && self.clients[client].next_op_index == 0 {
             self.state.commits += 1;
         }
-        while let Some(&step) = self.clients[client].txn.get(self.clients[client].step) {
-            self.step(client, step);
+        while let Some(&micro_op) = self.clients[client]
+            .txn
+            .get(self.clients[client].next_op_index)
+        {
+            self.execute_micro_op(client, micro_op);
             if !is_atomic {
                 return;
             }
         }
-        self.end(client, outcome_sample);
+        self.finish_txn(client, outcome_sample);
     }
 
-    fn step(&mut self, client: usize, (is_read, key, value): (bool, u64, u64)) {
-        let buffered = self.is_buffered();
+    fn execute_micro_op(&mut self, client: usize, (is_read, key, value): (bool, u64, u64)) {
+        let is_buffered = self.is_buffered();
         let client_state = &mut self.clients[client];
-        client_state.step += 1;
+        client_state.next_op_index += 1;
         if !is_read {
-            if !buffered {
+            if !is_buffered {
                 self.state.write(key, value);
             }
             return;
         }
-        let read_only = client_state.txn.iter().all(|step| step.0);
+        let is_read_only = client_state.txn.iter().all(|(is_read, ..)| *is_read);
         let mut elements = self.state.read(
             key,
             match self.isolation {
                 Isolation::Snapshot => client_state.snapshot,
-                Isolation::Stale if read_only => self.state.commits.saturating_sub(5),
+                Isolation::Stale if is_read_only => self.state.commits.saturating_sub(5),
                 _ => u64::MAX,
             },
         );
         if self.isolation == Isolation::Snapshot {
-            let own = client_state.txn[..client_state.step]
+            let own_writes = client_state.txn[..client_state.next_op_index]
                 .iter()
-                .filter(|step| !step.0 && step.1 == key);
-            elements.extend(own.map(|step| step.2));
+                .filter(|(is_read, written_key, _)| !*is_read && *written_key == key);
+            elements.extend(own_writes.map(|(.., value)| *value));
         }
-        client_state.reads.push(match self.data {
-            Data::Lists if elements.is_empty() => Value::Nil,
-            Data::Lists => Value::vector(elements),
-            Data::Registers => elements.last().copied().into(),
+        client_state.reads.push(match self.data_type {
+            DataType::Lists if elements.is_empty() => Value::Nil,
+            DataType::Lists => Value::vector(elements),
+            DataType::Registers => elements.last().copied().into(),
         });
     }
 
-    fn end(&mut self, client: usize, outcome_sample: u8) {
+    fn finish_txn(&mut self, client: usize, outcome_sample: u8) {
         let client_state = &mut self.clients[client];
         let (txn, reads) = (
             std::mem::take(&mut client_state.txn),
             std::mem::take(&mut client_state.reads),
         );
         let (process, snapshot) = (client_state.process, client_state.snapshot);
-        client_state.step = 0;
-        let writes = || txn.iter().filter(|step| !step.0);
-        let conflict = self.isolation == Isolation::Snapshot
-            && writes().any(|step| self.state.was_written_after(step.1, snapshot));
-        if self.is_buffered() && !conflict {
+        client_state.next_op_index = 0;
+        let writes = || txn.iter().filter(|(is_read, ..)| !*is_read);
+        let has_conflict = self.isolation == Isolation::Snapshot
+            && writes().any(|(_, key, _)| self.state.was_written_after(*key, snapshot));
+        if self.is_buffered() && !has_conflict {
             self.state.commits += 1;
             writes().for_each(|&(_, key, value)| self.state.write(key, value));
         }
         let (kind, reads) = match outcome_sample {
-            _ if conflict => (Kind::Fail, vec![]),
+            _ if has_conflict => (Kind::Fail, vec![]),
             0 => (Kind::Info, vec![]),
             _ => (Kind::Ok, reads),
         };
-        self.record(process, kind, &txn, &reads);
+        self.record_entry(process, kind, &txn, &reads);
         if kind == Kind::Info {
             self.clients[client].process += CLIENTS;
         }
     }
 
-    fn record(&mut self, process: u64, kind: Kind, txn: &[(bool, u64, u64)], reads: &[Value]) {
-        let write = if self.data == Data::Lists {
+    fn record_entry(
+        &mut self,
+        process: u64,
+        kind: Kind,
+        txn: &[(bool, u64, u64)],
+        reads: &[Value],
+    ) {
+        let write_name = if self.data_type == DataType::Lists {
             "append"
         } else {
             "w"
         };
         let mut reads = reads.iter();
-        let steps = txn.iter().map(|&(is_read, key, value)| {
-            let (f, value) = match is_read {
-                true => ("r", reads.next().cloned().unwrap_or_default()),
-                false => (write, value.into()),
+        let micro_ops = txn.iter().map(|&(is_read, key, value)| {
+            let (f, value) = if is_read {
+                ("r", reads.next().cloned().unwrap_or_default())
+            } else {
+                (write_name, value.into())
             };
             Value::vector([Value::keyword(f), key.into(), value])
         });
@@ -233,7 +249,7 @@ impl Database {
             kind,
             process: Process::Client(process),
             f: Cow::Borrowed("txn"),
-            value: Value::vector(steps),
+            value: Value::vector(micro_ops),
             error: None,
             exception: None,
             extra: Vec::new(),

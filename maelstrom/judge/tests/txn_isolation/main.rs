@@ -10,20 +10,20 @@ use eddy_judge::check::{Analysis, Verdict};
 use eddy_judge::history::History;
 use proptest::prelude::*;
 
-use self::database::{Data, Isolation, Step, run};
+use self::database::{DataType, Isolation, MicroOp, run};
 
-fn check(data: Data, history: &History, model: &str) -> TxnAnalysis {
-    match data {
-        Data::Lists => list_append::check(history, &[model.to_owned()]),
-        Data::Registers => rw_register::check(history, &[model.to_owned()]),
+fn check(data_type: DataType, history: &History, model: &str) -> TxnAnalysis {
+    match data_type {
+        DataType::Lists => list_append::check(history, &[model.to_owned()]),
+        DataType::Registers => rw_register::check(history, &[model.to_owned()]),
     }
 }
 
 /// Asserts that the checker finds no anomaly that `model` forbids. An empty dependency graph does not count as an
 /// anomaly.
 #[track_caller]
-fn assert_permitted(data: Data, history: &History, model: &str) {
-    let analysis = check(data, history, model);
+fn assert_permitted(data_type: DataType, history: &History, model: &str) {
+    let analysis = check(data_type, history, model);
     let types = analysis.anomaly_types();
     let is_permitted = types.is_empty() || types == ["empty-transaction-graph"];
     assert!(
@@ -40,9 +40,9 @@ prop_compose! {
             0..60,
         ),
         schedule in prop::collection::vec(any::<u8>(), 400),
-        data in prop::sample::select(vec![Data::Lists, Data::Registers]),
-    ) -> (Vec<Vec<Step>>, Vec<u8>, Data) {
-        (txns, schedule, data)
+        data_type in prop::sample::select(vec![DataType::Lists, DataType::Registers]),
+    ) -> (Vec<Vec<MicroOp>>, Vec<u8>, DataType) {
+        (txns, schedule, data_type)
     }
 }
 
@@ -51,115 +51,129 @@ proptest! {
 
     #[test]
     fn serial_transactions_are_strictly_serializable(
-        (txns, schedule, data) in transactions(),
+        (txns, schedule, data_type) in transactions(),
     ) {
-        let history = run(Isolation::Serial, data, &txns, &schedule);
-        assert_permitted(data, &history, "strict-serializable");
+        let history = run(Isolation::Serial, data_type, &txns, &schedule);
+        assert_permitted(data_type, &history, "strict-serializable");
     }
 
     #[test]
     fn stale_reads_are_serializable(
-        (txns, schedule, data) in transactions(),
+        (txns, schedule, data_type) in transactions(),
     ) {
-        let history = run(Isolation::Stale, data, &txns, &schedule);
-        assert_permitted(data, &history, "serializable");
+        let history = run(Isolation::Stale, data_type, &txns, &schedule);
+        assert_permitted(data_type, &history, "serializable");
     }
 
     #[test]
-    fn snapshot_reads_are_strong_snapshot_isolation(
-        (txns, schedule, data) in transactions(),
+    fn snapshot_database_satisfies_strong_snapshot_isolation(
+        (txns, schedule, data_type) in transactions(),
     ) {
-        let history = run(Isolation::Snapshot, data, &txns, &schedule);
-        assert_permitted(data, &history, "strong-snapshot-isolation");
+        let history = run(Isolation::Snapshot, data_type, &txns, &schedule);
+        assert_permitted(data_type, &history, "strong-snapshot-isolation");
     }
 
     #[test]
-    fn reads_of_committed_values_are_read_committed(
-        (txns, schedule, data) in transactions(),
+    fn read_committed_database_satisfies_strong_read_committed(
+        (txns, schedule, data_type) in transactions(),
     ) {
-        let history = run(Isolation::ReadCommitted, data, &txns, &schedule);
-        assert_permitted(data, &history, "strong-read-committed");
+        let history = run(Isolation::ReadCommitted, data_type, &txns, &schedule);
+        assert_permitted(data_type, &history, "strong-read-committed");
     }
 }
 
 /// Generates `txns` pseudorandom transactions and a schedule.
-fn random_workload(txns: usize) -> (Vec<Vec<Step>>, Vec<u8>) {
+fn random_workload(txns: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
     let mut state = 88_172_645_463_325_252_u64;
-    let mut next = move || {
+    let mut next_random = move || {
         // Marsaglia's xorshift.
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;
         state >> 11
     };
-    let step = |n: u64| {
+    let micro_op = |n: u64| {
         (
             n.is_multiple_of(2),
             u64::from((n >> 1).trailing_ones()).min(9),
         )
     };
     let txns = (0..txns)
-        .map(|_| (0..=next() % 4).map(|_| step(next())).collect())
-        .collect::<Vec<Vec<Step>>>();
-    let schedule = (0..8 * txns.len()).map(|_| next() as u8).collect();
+        .map(|_| {
+            (0..=next_random() % 4)
+                .map(|_| micro_op(next_random()))
+                .collect()
+        })
+        .collect::<Vec<Vec<MicroOp>>>();
+    let schedule = (0..8 * txns.len()).map(|_| next_random() as u8).collect();
     (txns, schedule)
 }
 
 /// Checking for a stronger level must reveal the anomalies that the database's own level permits.
 #[test]
-fn each_level_is_distinguished_from_the_next() {
+fn weak_isolation_fails_stronger_model() {
     let (txns, schedule) = random_workload(1_000);
-    for (isolation, data, model, expected) in [
+    for (isolation, data_type, model, expected) in [
         (
             Isolation::Stale,
-            Data::Lists,
+            DataType::Lists,
             "strict-serializable",
             "G-single-item-realtime",
         ),
         (
             Isolation::Stale,
-            Data::Registers,
+            DataType::Registers,
             "strict-serializable",
             "G-single-item-realtime",
         ),
-        (Isolation::Snapshot, Data::Lists, "serializable", "G2-item"),
         (
             Isolation::Snapshot,
-            Data::Registers,
+            DataType::Lists,
+            "serializable",
+            "G2-item",
+        ),
+        (
+            Isolation::Snapshot,
+            DataType::Registers,
             "serializable",
             "G2-item",
         ),
         (
             Isolation::ReadCommitted,
-            Data::Lists,
+            DataType::Lists,
             "snapshot-isolation",
             "lost-update",
         ),
         (
             Isolation::ReadCommitted,
-            Data::Registers,
+            DataType::Registers,
             "snapshot-isolation",
             "lost-update",
         ),
-        (Isolation::Unisolated, Data::Lists, "read-uncommitted", "G0"),
         (
             Isolation::Unisolated,
-            Data::Registers,
+            DataType::Lists,
+            "read-uncommitted",
+            "G0",
+        ),
+        (
+            Isolation::Unisolated,
+            DataType::Registers,
             "read-committed",
             "G1b",
         ),
     ] {
-        let history = run(isolation, data, &txns, &schedule);
-        let analysis = check(data, &history, model);
+        let history = run(isolation, data_type, &txns, &schedule);
+        let analysis = check(data_type, &history, model);
         assert_eq!(
             analysis.verdict(),
             Verdict::Invalid,
-            "{isolation:?} {data:?}"
+            "{isolation:?} {data_type:?}"
         );
         let types = analysis.anomaly_types();
         assert!(
             types.contains(&expected),
-            "{isolation:?} {data:?}: {types:?}"
+            "{isolation:?} {data_type:?}: {types:?}"
         );
     }
 }
@@ -167,15 +181,15 @@ fn each_level_is_distinguished_from_the_next() {
 /// The checkers must finish on large histories. This covers a history without anomalies, and histories in which one
 /// strongly connected component spans nearly all transactions.
 #[test]
-fn hundred_thousand_transactions_get_a_verdict() {
+fn checker_scales_to_100k_transactions() {
     let (txns, schedule) = random_workload(100_000);
     for (isolation, verdict) in [
         (Isolation::Serial, Verdict::Valid),
         (Isolation::Stale, Verdict::Invalid),
         (Isolation::Unisolated, Verdict::Invalid),
     ] {
-        let history = run(isolation, Data::Lists, &txns, &schedule);
-        let analysis = check(Data::Lists, &history, "strict-serializable");
+        let history = run(isolation, DataType::Lists, &txns, &schedule);
+        let analysis = check(DataType::Lists, &history, "strict-serializable");
         assert_eq!(analysis.verdict(), verdict, "{isolation:?}");
     }
 }
