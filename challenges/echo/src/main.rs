@@ -1,4 +1,4 @@
-//! The `echo` binary: the solution, and the step that leads to it.
+//! The `echo` binary: runs the solution or the lesson's first step.
 
 use std::process::ExitCode;
 

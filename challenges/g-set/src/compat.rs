@@ -1,6 +1,6 @@
-//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
 
-/// The algorithm of the one-file solution as a step.
+/// Implements the algorithm of the one-file solution (`simple.rs`) behind the `Step` trait.
 pub mod whole {
     use std::collections::BTreeSet;
     use std::rc::Rc;
@@ -9,11 +9,11 @@ pub mod whole {
 
     use crate::steps::node::{Set, Step};
 
-    /// The message that carries a set from node to node.
+    /// A gossip message with the sender's entire set.
     #[derive(Deserialize, Serialize)]
     #[serde(tag = "type", rename = "gossip")]
     pub struct Elements {
-        /// All elements that the sender knows.
+        /// All elements in the sender's replica.
         pub elements: Rc<BTreeSet<i64>>,
     }
 
@@ -23,6 +23,7 @@ pub mod whole {
     impl Step for Whole {
         type Message = Elements;
 
+        /// Does nothing when a client adds an element, because the next periodic gossip includes the element.
         fn tell(&self, _: i64, _: &Context) {}
 
         fn elements(&self, message: Elements, _: &Context) -> impl IntoIterator<Item = i64> {

@@ -1,4 +1,4 @@
-//! A grow-only set without coordination.
+//! A replicated grow-only set that needs no coordination.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
 //! - [`steps`] has the other steps of the lesson: `once` and `retry`.

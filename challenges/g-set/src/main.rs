@@ -1,4 +1,4 @@
-//! The `g-set` binary: the solution and the strategies that lead to it.
+//! The `g-set` binary: runs the solution or an earlier step of the lesson.
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -10,7 +10,7 @@ use eddy_bench::workload;
 use glomers::Context;
 use kafka::Settings;
 
-/// Number of seeds over which the means are taken.
+/// The number of seeds that each result is averaged over.
 const SEEDS: u64 = 5;
 
 /// Duration of a run, as in the challenges.
@@ -33,8 +33,8 @@ fn worst_lag(run: &Run) -> Duration {
         .worst_realtime_lag()
 }
 
-/// Prints the means over all seeds.
-fn row(nodes: usize, replicas: usize, budget: Duration) {
+/// Prints one table row, with each metric averaged over all seeds.
+fn print_row(nodes: usize, replicas: usize, budget: Duration) {
     let settings = Settings { replicas, budget };
     let runs: Vec<Run> = (0..SEEDS).map(|seed| run(nodes, settings, seed)).collect();
     let mean = |metric: &dyn Fn(&Run) -> f64| runs.iter().map(metric).sum::<f64>() / SEEDS as f64;
@@ -58,10 +58,10 @@ fn main() {
     );
     println!("|---|---|---|---|---|---|---|---|---|");
     for budget_ms in 3..=7 {
-        row(2, 2, ms(budget_ms));
+        print_row(2, 2, ms(budget_ms));
     }
     let budget = Settings::default().budget;
     for (nodes, replicas) in [(1, 1), (2, 2), (2, 1), (3, 3), (3, 1), (5, 3), (5, 1)] {
-        row(nodes, replicas, budget);
+        print_row(nodes, replicas, budget);
     }
 }

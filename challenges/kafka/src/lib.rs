@@ -1,4 +1,4 @@
-//! Challenges 5a to 5c: logs to which clients append, and which they read by offset.
+//! Challenges 5a to 5c: Kafka-style logs. Clients append messages to a log and read them back by offset.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
 //! - [`steps`] has the other steps of the lesson: `memory`, `read_write`, `compare_and_set`, `leader` and `copies`.

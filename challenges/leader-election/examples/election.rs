@@ -1,4 +1,4 @@
-//! Measures the strategies side by side, in simulation: `make election`.
+//! Compares the election strategies in simulation. Run it with `make election`.
 
 #[path = "../tests/election/cluster.rs"]
 mod cluster;
@@ -17,7 +17,7 @@ use cluster::{
 /// time, which covers all failovers of all runs.
 const SEEDS: u64 = 20;
 
-/// The faults that hit the leader every 3 s on average, for 3 s on average.
+/// The fault scenarios. On average, a fault hits the leader every 3 s and lasts 3 s.
 const SCENARIOS: [(&str, Option<LeaderFault>); 4] = [
     ("quiet", None),
     ("leader killed", Some(LeaderFault::Kill)),
@@ -38,29 +38,31 @@ struct Metrics {
     split_brain: Duration,
     leaderless: Duration,
     failovers: Vec<Duration>,
-    messages: f64,
+    message_rate: f64,
 }
 
 impl Metrics {
-    fn add(&mut self, run: &Run, count: usize) {
+    fn record_run(&mut self, run: &Run, node_count: usize) {
         assert!(run.failure().is_none(), "{:?}", run.failure());
         let analysis = analysis(run);
         self.split_brain = self.split_brain.max(analysis.split_brain());
         self.leaderless = self.leaderless.max(analysis.leaderless());
         self.failovers.extend(analysis.failovers());
-        self.messages = self.messages.max(messages_per_node_second(run, count));
+        self.message_rate = self
+            .message_rate
+            .max(messages_per_node_second(run, node_count));
     }
 
-    fn failover(&mut self, quantile: f64) -> String {
+    fn format_failover_quantile(&mut self, quantile: f64) -> String {
         self.failovers.sort_unstable();
-        let last = self.failovers.len().saturating_sub(1);
-        let rank = (last as f64 * quantile).round() as usize;
+        let last_index = self.failovers.len().saturating_sub(1);
+        let rank = (last_index as f64 * quantile).round() as usize;
         let time = self.failovers.get(rank);
-        time.map_or("–".to_owned(), |time| format!("{:.0}", in_ms(*time)))
+        time.map_or("–".to_owned(), |time| format!("{:.0}", to_millis(*time)))
     }
 }
 
-fn in_ms(time: Duration) -> f64 {
+fn to_millis(time: Duration) -> f64 {
     time.as_secs_f64() * 1000.0
 }
 
@@ -71,28 +73,31 @@ fn main() -> io::Result<()> {
         "| nodes | | strategy | split brain ms | leaderless ms | failover ms, median | max | messages per node and second |\n\
          |---|---|---|---|---|---|---|---|"
     )?;
-    for count in [3, 5, 9, 25] {
+    for node_count in [3, 5, 9, 25] {
         for (scenario, fault) in SCENARIOS {
             for (name, strategy) in STRATEGIES {
                 let mut metrics = Metrics::default();
                 for seed in 0..SEEDS {
-                    let (simulation, claim) = cluster(seed.into(), strategy, count);
+                    let (simulation, claim) = cluster(seed.into(), strategy, node_count);
                     let simulation = match fault {
                         Some(fault) => {
                             simulation.nemesis(LeaderNemesis::new(fault, &claim).every(secs(3)))
                         }
                         None => simulation,
                     };
-                    let load = load(count).time_limit(secs(30)).fault_free_tail(secs(3));
-                    metrics.add(&simulation.run(load), count);
+                    let load = load(node_count)
+                        .time_limit(secs(30))
+                        .fault_free_tail(secs(3));
+                    metrics.record_run(&simulation.run(load), node_count);
                 }
-                let [median, max] = [0.5, 1.0].map(|quantile| metrics.failover(quantile));
+                let [median, max] =
+                    [0.5, 1.0].map(|quantile| metrics.format_failover_quantile(quantile));
                 writeln!(
                     out,
-                    "| {count} | {scenario} | `{name}` | {:.0} | {:.0} | {median} | {max} | {:.2} |",
-                    in_ms(metrics.split_brain),
-                    in_ms(metrics.leaderless),
-                    metrics.messages,
+                    "| {node_count} | {scenario} | `{name}` | {:.0} | {:.0} | {median} | {max} | {:.2} |",
+                    to_millis(metrics.split_brain),
+                    to_millis(metrics.leaderless),
+                    metrics.message_rate,
                 )?;
             }
         }

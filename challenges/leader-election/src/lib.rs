@@ -1,12 +1,12 @@
 //! Four ways to choose a leader, each of which fixes a failure of the previous one. The README explains them.
 //! Read the code in the same order:
 //!
-//! 1. [`FirstLive`]: every node watches all others; the first live node of the list leads.
+//! 1. [`FirstLive`]: the nodes exchange heartbeats, and the first live node in the node list leads.
 //! 2. [`Bully`]: the highest id wins (Garcia-Molina, "Elections in a Distributed Computing System",
 //!    1982).
 //! 3. [`FirstLive::with_majority`]: the first live node leads if it hears from a quorum.
-//! 4. [`Lease`]: a quorum elects a leader for a bounded time. The default, and the only one that
-//!    never has two leaders.
+//! 4. [`Lease`]: a quorum elects a leader for a bounded time. This is the default, and the only strategy that never has
+//!    two leaders.
 //!
 //! All of them serve the same request: [`Request::Leader`].
 
@@ -26,7 +26,7 @@ pub use steps::bully::Bully;
 pub use steps::first_live::FirstLive;
 pub use strategy::Strategy;
 
-/// The number of a period with a single leader. Every new leader takes a term that is higher than all previous terms.
+/// A numbered period with at most one leader. Every new leader takes a term that is higher than all previous terms.
 pub type Term = u64;
 
 /// The requests of clients, and the messages between nodes.
@@ -35,11 +35,11 @@ pub type Term = u64;
 pub enum Request {
     /// Asks which node leads.
     Leader,
-    /// A message between nodes that follow [`Bully`].
+    /// A message between nodes that run [`Bully`].
     Bully(bully::Message),
-    /// A message between nodes that follow [`FirstLive`].
+    /// A message between nodes that run [`FirstLive`].
     FirstLive(steps::first_live::Heartbeat),
-    /// A message between nodes that follow [`Lease`].
+    /// A message between nodes that run [`Lease`].
     Lease(message::Envelope),
 }
 
@@ -56,24 +56,24 @@ pub enum Reply {
     },
 }
 
-/// A node that takes part in elections by one of the strategies.
+/// A node that runs one of the election strategies.
 #[expect(clippy::large_enum_variant, reason = "a process has one of them")]
 pub enum LeaderElection {
     /// The highest id wins.
     Bully(Bully),
-    /// The first live node of the list leads.
+    /// The first live node in the node list leads.
     FirstLive(FirstLive),
     /// A majority elects a leader for a bounded time.
     Lease(Lease),
 }
 
 impl LeaderElection {
-    /// Creates a node that follows the Bully algorithm.
+    /// Creates a node that runs the Bully algorithm.
     pub fn bully(cx: &Context) -> Self {
         Self::Bully(Bully::new(cx))
     }
 
-    /// Creates a node that considers the first live node of the list the leader.
+    /// Creates a node that treats the first live node in the node list as the leader.
     pub fn first_live(cx: &Context) -> Self {
         Self::FirstLive(FirstLive::new(cx))
     }
@@ -84,7 +84,7 @@ impl LeaderElection {
         Self::FirstLive(FirstLive::with_majority(cx))
     }
 
-    /// Creates a node that votes for leaders with leases. `disk` holds its terms and votes.
+    /// Creates a node that runs lease-based elections. `disk` holds its terms and votes.
     ///
     /// # Errors
     ///
@@ -137,7 +137,7 @@ impl Node for LeaderElection {
     }
 }
 
-/// Reports this node's role and its current leader, for display in the player and the book.
+/// Reports this node's role and its current leader, for display in Eddy's player and the browser book.
 fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: bool) {
     cx.show(|| {
         let role = match &leader {
@@ -158,7 +158,7 @@ fn positions(cx: &Context) -> BTreeMap<NodeId, usize> {
 /// Returns a term higher than any that the node has seen, for algorithms that do not persist terms. It is
 /// based on the wall clock in milliseconds, so a restarted node may reuse a term if its clock has jumped
 /// backward.
-fn term_without_disk(cx: &Context, highest_seen: Term) -> Term {
+fn next_wall_clock_term(cx: &Context, highest_seen: Term) -> Term {
     let wall_clock = cx.wall_clock().as_millis() as Term;
     wall_clock.max(highest_seen + 1)
 }

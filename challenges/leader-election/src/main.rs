@@ -1,4 +1,4 @@
-//! The `leader-election` binary: the solution and the strategies that lead to it.
+//! The `leader-election` binary: runs the solution or an earlier step of the lesson.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -26,15 +26,16 @@ struct Arguments {
 
     /// Speeds of the monotonic clocks of n0, n1 and so on, from 0.1 to 10. Unlisted nodes run at speed 1. Leases are unsafe
     /// if the speeds differ by more than 1%.
-    #[arg(long, value_name = "RATE,…", value_delimiter = ',', value_parser = clock_rate)]
+    #[arg(long, value_name = "RATE,…", value_delimiter = ',', value_parser = parse_clock_rate)]
     clock_rates: Vec<f64>,
 }
 
-fn clock_rate(text: &str) -> Result<f64, String> {
+fn parse_clock_rate(text: &str) -> Result<f64, String> {
     let rate: f64 = text.parse().map_err(|_| "not a number".to_owned())?;
-    match (0.1..=10.0).contains(&rate) {
-        true => Ok(rate),
-        false => Err("not between 0.1 and 10".to_owned()),
+    if (0.1..=10.0).contains(&rate) {
+        Ok(rate)
+    } else {
+        Err("not between 0.1 and 10".to_owned())
     }
 }
 

@@ -1,16 +1,16 @@
-//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
 
-/// The one-file solution as a step.
+/// Adapts the one-file solution (`simple.rs`) to the `Step` trait.
 pub mod merge {
     use glomers::{Context, Node};
 
     use crate::simple::{Counter, Gossip};
-    use crate::steps::node::{Step, narrow};
+    use crate::steps::node::{Step, try_into_i64};
 
     /// A counter that stores the latest total of each incarnation of each node.
     pub type Merge = Counter;
 
-    /// The message that carries all totals that its sender knows.
+    /// A gossip message with all totals that the sender has seen.
     pub type Known = Gossip;
 
     impl Step for Merge {
@@ -25,7 +25,7 @@ pub mod merge {
         }
 
         fn value(&self) -> i64 {
-            narrow(self.sum()).expect("the counter fits in 64 bits")
+            try_into_i64(self.sum()).expect("the counter fits in 64 bits")
         }
 
         async fn background(&self, cx: &Context) {

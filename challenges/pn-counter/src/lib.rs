@@ -1,4 +1,4 @@
-//! A counter that goes up and down without coordination.
+//! A replicated counter that supports increments and decrements, and needs no coordination.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
 //! - [`steps`] has the other steps of the lesson: `changes`, `retry` and `totals`.

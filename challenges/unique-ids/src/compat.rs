@@ -1,6 +1,6 @@
-//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
 
-/// The one-file solution as a step.
+/// Adapts the one-file solution (`simple.rs`) to the `Step` trait.
 pub mod node_count {
     use glomers::Context;
 

@@ -1,4 +1,4 @@
-//! The `unique-ids` binary: the solution and the strategies that lead to it.
+//! The `unique-ids` binary: runs the solution or an earlier step of the lesson.
 
 use clap::Parser;
 use unique_ids::Strategy;

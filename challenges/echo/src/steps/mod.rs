@@ -1,3 +1,3 @@
-//! The step that leads to the solution.
+//! The lesson's first step, a node that does not use the runtime.
 
 pub mod by_hand;

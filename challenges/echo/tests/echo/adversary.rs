@@ -1,4 +1,5 @@
-//! Tests the solution against the adversary.
+//! Tests the solution against the adversary,
+//! a nemesis that watches the traffic and attacks the node in charge.
 
 use eddy_bench::simulation::secs;
 

@@ -4,7 +4,8 @@ use std::process::Command;
 
 const LESSON: &str = include_str!("../../README.md");
 
-/// Returns the lesson's pipeline without its last command, and the JSON blocks that follow it.
+/// Extracts the lesson's `printf` command, which is the first stage of its shell pipeline. Also returns the JSON blocks
+/// that follow the command, which show the expected output.
 fn pipeline_and_outputs() -> (&'static str, Vec<&'static str>) {
     let start = LESSON.find("printf ").expect("the lesson has a pipeline");
     let (pipeline, rest) = LESSON[start..].split_once(" | ").unwrap();
@@ -13,7 +14,7 @@ fn pipeline_and_outputs() -> (&'static str, Vec<&'static str>) {
     (pipeline, outputs.collect())
 }
 
-fn run(pipeline: &str, arguments: &str) -> String {
+fn run_pipeline(pipeline: &str, arguments: &str) -> String {
     let output = Command::new("sh")
         .args(["-c", &format!("{pipeline} | \"$0\" {arguments}")])
         .arg(env!("CARGO_BIN_EXE_echo"))
@@ -24,9 +25,9 @@ fn run(pipeline: &str, arguments: &str) -> String {
 }
 
 #[test]
-fn unknown_request_gets_the_replies_that_the_lesson_shows() {
+fn output_for_unknown_request_matches_lesson() {
     let (pipeline, outputs) = pipeline_and_outputs();
-    assert_eq!(run(pipeline, "--strategy by-hand"), outputs[0]);
-    let with_runtime = run(pipeline, "");
-    assert!(with_runtime.ends_with(outputs[1]), "{with_runtime}");
+    assert_eq!(run_pipeline(pipeline, "--strategy by-hand"), outputs[0]);
+    let runtime_output = run_pipeline(pipeline, "");
+    assert!(runtime_output.ends_with(outputs[1]), "{runtime_output}");
 }

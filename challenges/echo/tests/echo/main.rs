@@ -18,9 +18,9 @@ use eddy_bench::simulation::{
 use eddy_bench::workload;
 use glomers::Context;
 
-fn nodes(seed: Seed, count: usize) -> Simulation {
+fn cluster(seed: Seed, node_count: usize) -> Simulation {
     Simulation::new(seed)
-        .nodes(count, |_: &Context| Echo)
+        .nodes(node_count, |_: &Context| Echo)
         .latency(Latency::exponential(ms(100)))
 }
 
@@ -28,39 +28,39 @@ fn load() -> Load {
     Load::of(workload::Echo).rate(100.0).time_limit(secs(10))
 }
 
-/// Challenge 1, with three nodes. They do not communicate, so a partition cuts nothing.
+/// Challenge 1, with three nodes. The nodes do not communicate, so a partition has no effect.
 #[test]
 fn partition_does_not_affect_replies() {
     for_each_seed(|seed| {
-        let run = nodes(seed, 3)
+        let run = cluster(seed, 3)
             .nemesis(Partition::any().every(secs(2)))
             .run(load());
         run.assert_valid();
-        let mut faults = run.history().iter().map(|op| &op.f);
-        assert!(faults.any(|f| f == "start-partition"), "no partition");
+        let mut op_names = run.history().iter().map(|op| &op.f);
+        assert!(op_names.any(|f| f == "start-partition"), "no partition");
         assert_eq!(run.ok_fraction(), 1.0);
         assert_eq!(run.messages_per_op(), 0.0);
     });
 }
 
-/// Explores every interleaving of two requests to each of two nodes.
+/// Sends two requests to each of two nodes, and explores every interleaving.
 #[test]
-fn replies_match_their_requests_in_every_order() {
-    let explored = explore(&Scope::new(), |order| {
+fn replies_match_requests_under_every_schedule() {
+    let exploration = explore(&Scope::new(), |schedule| {
         let load = Load::of(workload::Echo)
             .client(0, [r#"echo "a""#, r#"echo "b""#])
             .client(1, [r#"echo "c""#, r#"echo "d""#]);
-        let simulation = order.simulation().nodes(2, |_: &Context| Echo);
+        let simulation = schedule.simulation().nodes(2, |_: &Context| Echo);
         simulation.run(load).assert_safe();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }
 
 /// Runs thirty clients with many requests in flight at once.
 #[test]
 fn concurrent_clients_get_their_own_values() {
     for_each_seed(|seed| {
-        let run = nodes(seed, 1).run(load().rate(1000.0).concurrency(30));
+        let run = cluster(seed, 1).run(load().rate(1000.0).concurrency(30));
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
     });
@@ -71,7 +71,7 @@ fn concurrent_clients_get_their_own_values() {
 fn killed_node_answers_after_restart() {
     for_each_seed(|seed| {
         let kill = Kill::of(Target::Node(1)).between(secs(3), secs(4));
-        let run = nodes(seed, 3).nemesis(kill).run(load());
+        let run = cluster(seed, 3).nemesis(kill).run(load());
         run.assert_valid();
         assert_eq!(run.kills(), 1);
         let mut requests_after_restart = 0;
@@ -93,13 +93,16 @@ fn killed_node_answers_after_restart() {
 fn paused_node_answers_after_resuming() {
     for_each_seed(|seed| {
         let pause = Pause::of(Target::Node(1)).between(secs(3), secs(5));
-        let run = nodes(seed, 3).nemesis(pause).run(load());
+        let run = cluster(seed, 3).nemesis(pause).run(load());
         run.assert_valid();
         assert_eq!(run.pauses(), 1);
         assert_eq!(run.ok_fraction(), 1.0);
-        let longest = run.latency_of("echo", 1.0);
+        let max_latency = run.latency_of("echo", 1.0);
         // A request sent at the start of the pause is answered when the pause ends.
-        assert!(longest > ms(1500) && longest <= ms(2001), "{longest:?}");
+        assert!(
+            max_latency > ms(1500) && max_latency <= ms(2001),
+            "{max_latency:?}"
+        );
     });
 }
 
@@ -118,6 +121,6 @@ fn echoed_values_are_correct_under_random_faults() {
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, run);
 }

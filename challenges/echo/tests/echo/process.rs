@@ -10,7 +10,7 @@ use eddy_bench::time_limit::TimeLimit;
 const INIT: &str = r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#;
 const INIT_OK: &str = r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
 
-fn echo() -> (Child, TimeLimit) {
+fn spawn_echo() -> (Child, TimeLimit) {
     let child = Command::new(env!("CARGO_BIN_EXE_echo"))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -33,7 +33,7 @@ fn reply(id: usize, text: &str) -> String {
 
 /// Writes the whole input, closes it, and returns all lines of output.
 fn run_with_input(input: String) -> Vec<String> {
-    let (mut child, _limit) = echo();
+    let (mut child, _limit) = spawn_echo();
     let mut stdin = child.stdin.take().unwrap();
     let writer = thread::spawn(move || stdin.write_all(input.as_bytes()));
     let output = child.wait_with_output().unwrap();
@@ -48,7 +48,7 @@ fn run_with_input(input: String) -> Vec<String> {
 
 #[test]
 fn request_is_answered_before_the_next_arrives() {
-    let (mut child, _limit) = echo();
+    let (mut child, _limit) = spawn_echo();
     let mut stdin = child.stdin.take().unwrap();
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
     writeln!(stdin, "{INIT}").unwrap();
@@ -89,9 +89,9 @@ fn line_longer_than_the_pipe_buffer_is_answered() {
 
 /// A harness that writes all requests before it reads any replies must not deadlock.
 #[test]
-fn requests_are_read_while_replies_are_not() {
+fn unread_replies_do_not_block_input() {
     let count = 20_000;
-    let (mut child, _limit) = echo();
+    let (mut child, _limit) = spawn_echo();
     let mut stdin = child.stdin.take().unwrap();
     writeln!(stdin, "{INIT}").unwrap();
     for id in 0..count {
@@ -117,7 +117,7 @@ fn exits_cleanly_without_input() {
 
 #[test]
 fn exits_cleanly_on_broken_pipe() {
-    let (mut child, _limit) = echo();
+    let (mut child, _limit) = spawn_echo();
     let mut stdin = child.stdin.take().unwrap();
     drop(child.stdout.take());
     writeln!(stdin, "{INIT}").unwrap();
@@ -135,8 +135,8 @@ fn exits_cleanly_on_broken_pipe() {
 
 #[test]
 fn seed_is_logged_and_differs_between_processes() {
-    let seed = || {
-        let (mut child, _limit) = echo();
+    let logged_seed = || {
+        let (mut child, _limit) = spawn_echo();
         writeln!(child.stdin.take().unwrap(), "{INIT}").unwrap();
         let mut log = String::new();
         child
@@ -152,12 +152,12 @@ fn seed_is_logged_and_differs_between_processes() {
             .expect("the seed is the only line of the log");
         seed.parse::<u64>().expect("a seed is a number")
     };
-    assert_ne!(seed(), seed());
+    assert_ne!(logged_seed(), logged_seed());
 }
 
 /// The `by-hand` step answers the workload's requests and ignores all others.
 #[test]
-fn node_by_hand_answers_init_and_echo_only() {
+fn by_hand_strategy_answers_only_init_and_echo() {
     let lines = [
         INIT,
         &request(2, "hello"),

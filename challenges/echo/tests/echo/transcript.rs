@@ -16,7 +16,7 @@ const TRANSCRIPT: &str = r#"
 "#;
 
 #[test]
-fn transcript_is_reproduced() {
+fn output_matches_transcript() {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .build_local(Default::default())

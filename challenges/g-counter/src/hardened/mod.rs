@@ -1,15 +1,15 @@
 //! The hardened solution: one versioned key per node, group commit, and refreshes on demand.
 //!
-//! Each node stores the total of its own clients' adds under its own key. This is its [`share`], and
-//! the counter is the sum of all shares. Three techniques keep the message count low and reads fresh:
+//! Each node stores the total of its own clients' adds under its own key. That total is the node's *share* (module
+//! [`share`]), and the counter is the sum of all shares. Three techniques keep the message count low and reads fresh:
 //!
 //! - **Group commit.** One request to seq-kv is in flight at a time, and it stores all waiting adds.
-//! - **Cached reads.** A node refreshes the other shares once per period, together with a request that
-//!   it makes anyway, and only while clients are reading.
-//! - **A write before each refresh.** seq-kv never shows a node a state from before its last write. A
-//!   node therefore updates its own key first, and then reads the others.
+//! - **Cached reads.** A node caches the other nodes' shares. It refreshes the cache once per period, right after a
+//!   write that it would make anyway, and only while clients are reading.
+//! - **A write before each refresh.** A read from seq-kv is never older than the same node's last write. A node
+//!   therefore updates its own key first, and then reads the others.
 //!
-//! Read `share` first. In this file, `add` and `read` handle clients, and `round` talks to seq-kv.
+//! Start with module `share`. In this file, `add` and `read` serve clients, and `sync_with_store` talks to seq-kv.
 
 pub mod share;
 
@@ -23,7 +23,7 @@ use tokio::time::sleep_until;
 use crate::hardened::share::Share;
 use crate::steps::node::{Reply, Request};
 
-/// When an add is acknowledged.
+/// The point at which an add is acknowledged to the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ack {
     /// After seq-kv has stored the add. The write starts immediately, and an acknowledged add survives a crash.
@@ -52,73 +52,73 @@ pub struct GCounter {
     /// The age at which the cached shares are refreshed along with the next write. At twice this age, reads wait for a
     /// refresh.
     period: Duration,
-    /// Sum of the adds of this incarnation, stored or not.
-    added: Cell<u128>,
-    /// Total that this node stored in earlier incarnations.
-    inherited: Cell<u128>,
+    /// The sum of the adds since this process started, whether or not they are stored yet.
+    added_total: Cell<u128>,
+    /// The total that this node had stored before this process started.
+    recovered_total: Cell<u128>,
     /// This node's share, as it is stored in seq-kv.
-    own: Cell<Share>,
+    own_share: Cell<Share>,
     /// The other nodes' shares, as of the last refresh.
-    others: RefCell<BTreeMap<NodeId, Share>>,
-    reads: Reads,
-    /// Wakes the background loop for a waiting client.
-    demand: Notify,
+    peer_shares: RefCell<BTreeMap<NodeId, Share>>,
+    read_state: ReadState,
+    /// Wakes the background loop when there is a new add or a waiting read.
+    work_signal: Notify,
     progress: Cell<Progress>,
     /// Notifies waiting clients of progress. `Notify` wakes them in FIFO order, as deterministic simulation requires. A
     /// `watch` channel would wake them in random order.
-    progressed: Notify,
+    progress_signal: Notify,
 }
 
 /// The state that a node reports to Eddy's live view and player.
 #[derive(Serialize)]
-struct ShownState {
+struct DisplayState {
     value: u128,
-    /// The part of this node's adds that a crash would lose.
+    /// The sum of the adds that are not stored yet, and that a crash would lose.
     not_stored: u128,
     shares: BTreeMap<NodeId, u128>,
 }
 
 /// The state that determines whether a refresh is needed.
 #[derive(Default)]
-struct Reads {
+struct ReadState {
     /// Whether a client has read since the last refresh began.
-    seen: Cell<bool>,
-    /// Whether a client waits for a refresh that has not begun.
-    waiting: Cell<bool>,
+    has_recent_read: Cell<bool>,
+    /// Whether a read is waiting for a refresh that has not started yet.
+    has_waiting_read: Cell<bool>,
     /// The most recently started refresh.
-    begun: Cell<Refresh>,
+    latest_refresh: Cell<Refresh>,
 }
 
-/// A refresh of the other shares. It reads everything that was in seq-kv when it began.
+/// A refresh of the other shares. A refresh observes every write that seq-kv had applied before the refresh started.
 #[derive(Clone, Copy, Default)]
 struct Refresh {
     number: u64,
-    begun_at: Option<Instant>,
+    started_at: Option<Instant>,
 }
 
 /// The progress of the background loop.
 #[derive(Clone, Copy, Default)]
 struct Progress {
-    /// The part of `added` that is stored.
-    stored: u128,
+    /// The part of `added_total` that is stored.
+    stored_total: u128,
     /// The most recently completed refresh.
     refresh: Refresh,
 }
 
 impl GCounter {
-    /// Returns a node that has not yet read what it stored in earlier incarnations.
+    /// Creates a node. The node loads its stored share from seq-kv when its background task starts.
     pub fn new(ack: Ack, period: Duration) -> Self {
         Self {
             ack,
             period,
-            added: Cell::new(0),
-            inherited: Cell::new(0),
-            own: Cell::default(),
-            others: RefCell::default(),
-            reads: Reads::default(),
-            demand: Notify::new(),
+            added_total: Cell::new(0),
+            recovered_total: Cell::new(0),
+            own_share: Cell::default(),
+            peer_shares: RefCell::default(),
+            read_state: ReadState::default(),
+            work_signal: Notify::new(),
             progress: Cell::default(),
-            progressed: Notify::new(),
+            progress_signal: Notify::new(),
         }
     }
 
@@ -126,72 +126,73 @@ impl GCounter {
         if delta == 0 {
             return; // Nothing to store.
         }
-        let added = self.added.get() + u128::from(delta);
-        self.added.set(added);
-        self.demand.notify_one();
+        let added_total = self.added_total.get() + u128::from(delta);
+        self.added_total.set(added_total);
+        self.work_signal.notify_one();
         if self.ack == Ack::SeqKv {
-            self.wait_for(|progress| progress.stored >= added).await;
+            self.wait_for(|progress| progress.stored_total >= added_total)
+                .await;
         }
     }
 
     async fn read(&self) -> u128 {
-        self.reads.seen.set(true);
-        let last = self.progress.get().refresh;
-        if self.age(last) >= 2 * self.period {
-            let begun = self.reads.begun.get();
-            let next = if self.age(begun) < 2 * self.period {
-                begun.number // A recent enough refresh is in flight.
+        self.read_state.has_recent_read.set(true);
+        let completed_refresh = self.progress.get().refresh;
+        if self.refresh_age(completed_refresh) >= 2 * self.period {
+            let latest_refresh = self.read_state.latest_refresh.get();
+            let required_number = if self.refresh_age(latest_refresh) < 2 * self.period {
+                latest_refresh.number // A recent enough refresh is in flight.
             } else {
-                self.reads.waiting.set(true);
-                self.demand.notify_one();
-                begun.number + 1
+                self.read_state.has_waiting_read.set(true);
+                self.work_signal.notify_one();
+                latest_refresh.number + 1
             };
-            self.wait_for(|progress| progress.refresh.number >= next)
+            self.wait_for(|progress| progress.refresh.number >= required_number)
                 .await;
         }
         self.sum()
     }
 
     /// Returns the time since a refresh began.
-    fn age(&self, refresh: Refresh) -> Duration {
-        refresh.begun_at.map_or(Duration::MAX, |at| at.elapsed())
+    fn refresh_age(&self, refresh: Refresh) -> Duration {
+        refresh.started_at.map_or(Duration::MAX, |at| at.elapsed())
     }
 
     fn sum(&self) -> u128 {
-        let own = match self.ack {
-            // Count only stored adds, because a crash may still lose the others.
-            Ack::SeqKv => self.own.get().total,
-            Ack::Local => self.inherited.get() + self.added.get(),
+        let own_total = match self.ack {
+            // Count only stored adds, because a crash may still lose the unstored ones.
+            Ack::SeqKv => self.own_share.get().total,
+            Ack::Local => self.recovered_total.get() + self.added_total.get(),
         };
-        let others = self.others.borrow();
-        own + others.values().map(|share| share.total).sum::<u128>()
+        let peer_shares = self.peer_shares.borrow();
+        own_total + peer_shares.values().map(|share| share.total).sum::<u128>()
     }
 
     /// Reports the value of the counter and all known shares.
     fn show(&self, cx: &Context) {
         cx.show(|| {
-            let mut shares = BTreeMap::from([(cx.id().into(), self.own.get().total)]);
-            let others = self.others.borrow();
+            let mut shares = BTreeMap::from([(cx.id().into(), self.own_share.get().total)]);
+            let peer_shares = self.peer_shares.borrow();
             shares.extend(
-                others
+                peer_shares
                     .iter()
                     .map(|(node, share)| (node.clone(), share.total)),
             );
-            ShownState {
+            DisplayState {
                 value: self.sum(),
-                not_stored: self.added.get() - self.progress.get().stored,
+                not_stored: self.added_total.get() - self.progress.get().stored_total,
                 shares,
             }
         });
     }
 
-    async fn wait_for(&self, reached: impl Fn(Progress) -> bool) {
+    async fn wait_for(&self, condition: impl Fn(Progress) -> bool) {
         loop {
-            let progressed = self.progressed.notified();
-            if reached(self.progress.get()) {
+            let notification = self.progress_signal.notified();
+            if condition(self.progress.get()) {
                 return;
             }
-            progressed.await;
+            notification.await;
         }
     }
 
@@ -199,61 +200,66 @@ impl GCounter {
         let mut progress = self.progress.get();
         change(&mut progress);
         self.progress.set(progress);
-        self.progressed.notify_waiters();
+        self.progress_signal.notify_waiters();
     }
 
-    /// Waits until a client needs a round. With [`Ack::Local`], adds are held back until `store_at`.
-    async fn demand(&self, store_at: Instant) {
-        while !self.reads.waiting.get() {
-            let adds = self.added.get() > self.progress.get().stored;
-            if adds && self.ack == Ack::SeqKv {
+    /// Waits until there is an add to store or a read that needs a refresh. With [`Ack::Local`], adds are held back
+    /// until `store_at`.
+    async fn wait_for_work(&self, store_at: Instant) {
+        while !self.read_state.has_waiting_read.get() {
+            let has_unstored_adds = self.added_total.get() > self.progress.get().stored_total;
+            if has_unstored_adds && self.ack == Ack::SeqKv {
                 return;
             }
             tokio::select! {
                 biased;
-                () = sleep_until(store_at), if adds => return,
-                () = self.demand.notified() => {}
+                () = sleep_until(store_at), if has_unstored_adds => return,
+                () = self.work_signal.notified() => {}
             }
         }
     }
 
     /// Stores all pending adds. Also refreshes the other shares if a read is waiting, or if clients are reading and the
     /// last refresh is at least one period old.
-    async fn round(&self, cx: &Context) {
-        let begun = self.reads.begun.get();
-        let due = self.reads.seen.get() && self.age(begun) >= self.period;
-        let refresh = (due || self.reads.waiting.get()).then(|| Refresh {
-            number: begun.number + 1,
-            begun_at: Some(Instant::now()),
+    async fn sync_with_store(&self, cx: &Context) {
+        let latest_refresh = self.read_state.latest_refresh.get();
+        let is_refresh_due = self.read_state.has_recent_read.get()
+            && self.refresh_age(latest_refresh) >= self.period;
+        let refresh = (is_refresh_due || self.read_state.has_waiting_read.get()).then(|| Refresh {
+            number: latest_refresh.number + 1,
+            started_at: Some(Instant::now()),
         });
         if let Some(refresh) = refresh {
-            self.reads.begun.set(refresh);
-            self.reads.seen.set(false);
-            self.reads.waiting.set(false);
+            self.read_state.latest_refresh.set(refresh);
+            self.read_state.has_recent_read.set(false);
+            self.read_state.has_waiting_read.set(false);
         }
-        let added = self.added.get();
+        let added_total = self.added_total.get();
         // Write a new version even if there are no adds, so that the following reads from seq-kv are not stale.
-        let own = self.own.get().followed_by(self.inherited.get() + added);
-        share::replace(self.own.get(), own, cx).await;
-        self.own.set(own);
-        self.update_progress(|progress| progress.stored = added);
+        let own_share = self
+            .own_share
+            .get()
+            .followed_by(self.recovered_total.get() + added_total);
+        share::replace(self.own_share.get(), own_share, cx).await;
+        self.own_share.set(own_share);
+        self.update_progress(|progress| progress.stored_total = added_total);
         if let Some(refresh) = refresh {
-            self.read_others(cx).await;
+            self.refresh_peer_shares(cx).await;
             self.update_progress(|progress| progress.refresh = refresh);
         }
     }
 
-    async fn read_others(&self, cx: &Context) {
-        let mut reads = JoinSet::new();
+    async fn refresh_peer_shares(&self, cx: &Context) {
+        let mut read_tasks = JoinSet::new();
         for node in cx.peers() {
             let (node, cx) = (node.clone(), cx.clone());
-            reads.spawn_local(async move { (share::of(&node, &cx).await, node) });
+            read_tasks.spawn_local(async move { (share::of(&node, &cx).await, node) });
         }
-        while let Some(read) = reads.join_next().await {
-            let (share, node) = read.expect("reading a share does not panic");
-            let mut others = self.others.borrow_mut();
-            let known = others.entry(node).or_default();
-            *known = (*known).max(share);
+        while let Some(result) = read_tasks.join_next().await {
+            let (share, node) = result.expect("reading a share does not panic");
+            let mut peer_shares = self.peer_shares.borrow_mut();
+            let cached_share = peer_shares.entry(node).or_default();
+            *cached_share = (*cached_share).max(share);
         }
     }
 }
@@ -276,14 +282,14 @@ impl Node for GCounter {
     }
 
     async fn background(&self, cx: &Context) {
-        let own = share::take_over(cx).await;
-        self.inherited.set(own.total);
-        self.own.set(own);
+        let own_share = share::take_over(cx).await;
+        self.recovered_total.set(own_share.total);
+        self.own_share.set(own_share);
         let mut store_at = Instant::now();
         loop {
-            self.demand(store_at).await;
+            self.wait_for_work(store_at).await;
             store_at = Instant::now() + self.period;
-            self.round(cx).await;
+            self.sync_with_store(cx).await;
             self.show(cx);
         }
     }

@@ -1,4 +1,4 @@
-//! A node's share of the counter: one key of seq-kv, which only that node writes.
+//! A node's share of the counter: the total of its clients' adds, stored under a seq-kv key that only this node writes.
 //!
 //! A plain write is not enough. A node may crash while a write is in flight, and restart before the
 //! write arrives. That write would overwrite whatever the new process has stored. A share therefore
@@ -13,8 +13,8 @@ use serde_json::value::{RawValue, to_raw_value};
 pub struct Share {
     /// Number of times that this share was replaced.
     pub version: u64,
-    /// Sum of the adds of this node's clients in all its incarnations. Each add fits in 64 bits; the
-    /// sum may not.
+    /// The sum of all adds that the node has accepted, across restarts. Each add fits in 64 bits, but the sum can be
+    /// larger.
     pub total: u128,
 }
 
@@ -26,7 +26,8 @@ impl Share {
     }
 }
 
-/// Returns the share that this node stored before a restart, and fences its earlier incarnations.
+/// Returns the share that this node stored before a restart, and increments the share's version. Requests that are
+/// still in flight from before the restart then fail.
 ///
 /// If the read is stale, the compare-and-set fails and both are retried. If the key holds something
 /// other than a share, the node [stops](Context::fail).
@@ -35,35 +36,36 @@ impl Share {
 ///
 /// Panics if seq-kv rejects the request.
 pub async fn take_over(cx: &Context) -> Share {
-    let increment = |stored: Option<Box<RawValue>>| {
-        let share = parse(cx.id(), stored.as_deref(), cx);
+    let increment = |stored_json: Option<Box<RawValue>>| {
+        let share = parse(cx.id(), stored_json.as_deref(), cx);
         to_raw_value(&share.followed_by(share.total)).expect("a share can be written as JSON")
     };
-    let stored = retried(cx, async |cx| cx.seq_kv().update(cx.id(), increment).await)
+    let stored_json = with_retries(cx, async |cx| cx.seq_kv().update(cx.id(), increment).await)
         .await
         .unwrap_or_else(|error| panic!("the share cannot be taken over: {error}"));
-    parse(cx.id(), Some(&stored), cx)
+    parse(cx.id(), Some(&stored_json), cx)
 }
 
-/// Replaces this node's share. This node's later reads return no state older than this change.
+/// Replaces this node's share. Later reads by this node never see an older state of seq-kv.
 ///
 /// # Panics
 ///
 /// Panics if a later incarnation of this node has taken over the share.
 pub async fn replace(old: Share, new: Share, cx: &Context) {
     let attempt = async |cx: &Context| cx.seq_kv().compare_and_set(cx.id(), old, new).await;
-    match retried(cx, attempt).await {
+    match with_retries(cx, attempt).await {
         Ok(()) => {}
         // An earlier attempt whose reply was lost may have succeeded.
         Err(error) if error.code == ErrorCode::PreconditionFailed => {
-            let found = of(cx.id(), cx).await;
-            assert_eq!(found, new, "only one process writes a node's share");
+            let stored_share = of(cx.id(), cx).await;
+            assert_eq!(stored_share, new, "only one process writes a node's share");
         }
         Err(error) => panic!("the share cannot be replaced: {error}"),
     }
 }
 
-/// Returns a node's share as of this node's last write or later, or zero if it has stored nothing.
+/// Reads the share of `node`, or returns zero if `node` has stored nothing. The result is at least as recent as the
+/// caller's last write.
 ///
 /// If the key holds something other than a share, this node [stops](Context::fail).
 ///
@@ -71,18 +73,19 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
 ///
 /// Panics if seq-kv rejects the request.
 pub async fn of(node: &str, cx: &Context) -> Share {
-    let stored: Option<Box<RawValue>> = retried(cx, async |cx| cx.seq_kv().read(node).await)
-        .await
-        .unwrap_or_else(|error| panic!("the share of {node} cannot be read: {error}"));
-    parse(node, stored.as_deref(), cx)
+    let stored_json: Option<Box<RawValue>> =
+        with_retries(cx, async |cx| cx.seq_kv().read(node).await)
+            .await
+            .unwrap_or_else(|error| panic!("the share of {node} cannot be read: {error}"));
+    parse(node, stored_json.as_deref(), cx)
 }
 
 /// Parses the value of a node's key, and stops this node if it is not a share.
 ///
 /// The seq-kv client would report such a value as a transient error, so the read would be retried forever. A stopped
-/// node sends no more messages, so the zero returned in that case has no effect.
-fn parse(node: &str, stored: Option<&RawValue>, cx: &Context) -> Share {
-    let Some(json) = stored else {
+/// node sends no more messages, so the zero share that is returned in that case has no effect.
+fn parse(node: &str, stored_json: Option<&RawValue>, cx: &Context) -> Share {
+    let Some(json) = stored_json else {
         return Share::default();
     };
     serde_json::from_str(json.get()).unwrap_or_else(|_| {
@@ -94,7 +97,10 @@ fn parse(node: &str, stored: Option<&RawValue>, cx: &Context) -> Share {
 }
 
 /// Retries after transient errors. Every operation on a share is safe to retry.
-async fn retried<T>(cx: &Context, attempt: impl AsyncFnMut(&Context) -> Result<T>) -> Result<T> {
+async fn with_retries<T>(
+    cx: &Context,
+    attempt: impl AsyncFnMut(&Context) -> Result<T>,
+) -> Result<T> {
     cx.retry_patiently(Backoff::default(), attempt).await
 }
 

@@ -1,4 +1,4 @@
-//! Step 3: write before each read, because seq-kv never shows a node a state from before its last write.
+//! Step 3: write before each read, because a read from seq-kv is never older than the same node's last write.
 //!
 //! No read is stale. But every operation takes at least four messages, and all nodes contend for one
 //! key.
@@ -24,9 +24,9 @@ impl Step for ChangeFirst {
 
 /// Writes to a dummy key, so that this node's next reads include everything that is stored now.
 ///
-/// The value is random, because seq-kv may apply a write that changes nothing to an old state.
+/// The value is random. If the write were a no-op, seq-kv could order it in the past, and reads would stay stale.
 pub(super) async fn catch_up(cx: &Context) -> Result<()> {
     let key = format!("{} reads", cx.id());
-    let number: u32 = cx.rng().random();
-    cx.seq_kv().write(key, number).await
+    let nonce: u32 = cx.rng().random();
+    cx.seq_kv().write(key, nonce).await
 }

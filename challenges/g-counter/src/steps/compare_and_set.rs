@@ -1,13 +1,13 @@
 //! Step 2: update the sum with compare-and-set, so that no update is lost.
 //!
-//! **Wrong**: a read may be stale, however long ago the last add was.
+//! **Wrong**: a read may be stale, no matter how long ago the last add was.
 
 use glomers::prelude::*;
 
 use crate::steps::node::Step;
 use crate::steps::one_key::{OneKey, SUM};
 
-/// Changes the sum by compare-and-set.
+/// Updates the sum with compare-and-set.
 pub struct CompareAndSet;
 
 impl Step for CompareAndSet {

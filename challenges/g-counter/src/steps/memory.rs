@@ -7,30 +7,30 @@ use glomers::prelude::*;
 use crate::steps::node::Step;
 use crate::steps::own_key::{OwnKey, sum_of_others};
 
-/// The time between refreshes. A read misses what other nodes have stored since the last refresh.
+/// The time between refreshes. A read misses the adds that other nodes have stored since the last refresh.
 const PERIOD: Duration = Duration::from_millis(1500);
 
-/// Caches what the other nodes have stored.
+/// Caches the sum of the other nodes' totals.
 #[derive(Default)]
 pub struct Memory {
-    own: OwnKey,
-    others: Cell<u128>,
+    own_key: OwnKey,
+    cached_sum: Cell<u128>,
 }
 
 impl Step for Memory {
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
-        self.own.add(delta, cx).await
+        self.own_key.add(delta, cx).await
     }
 
     async fn read(&self, _: &Context) -> Result<u128> {
-        Ok(self.own.total.get() + self.others.get())
+        Ok(self.own_key.total.get() + self.cached_sum.get())
     }
 
     async fn background(&self, cx: &Context) {
         loop {
             cx.sleep(PERIOD).await;
             match sum_of_others(cx).await {
-                Ok(others) => self.others.set(others),
+                Ok(sum) => self.cached_sum.set(sum),
                 Err(error) => cx.log(&format!("cannot refresh the cache: {error}")),
             }
         }

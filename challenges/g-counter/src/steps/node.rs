@@ -44,7 +44,7 @@ pub trait Step: 'static {
     async fn background(&self, _cx: &Context) {}
 }
 
-/// A node that counts according to a [`Step`].
+/// A counter node that delegates to a [`Step`].
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

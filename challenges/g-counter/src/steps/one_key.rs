@@ -1,4 +1,4 @@
-//! Step 1: keep the sum under one key, and add with a read and a write.
+//! Step 1: keep the sum under one key, and implement `add` as a read followed by a write.
 //!
 //! **Wrong**: if two nodes add concurrently, one overwrites the other's sum. This is a lost update.
 
@@ -9,7 +9,7 @@ use crate::steps::node::Step;
 /// The key that holds the sum.
 pub(super) const SUM: &str = "sum";
 
-/// Reads the sum, and writes a greater one.
+/// Updates the sum with a non-atomic read-modify-write.
 pub struct OneKey;
 
 impl Step for OneKey {

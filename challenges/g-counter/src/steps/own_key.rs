@@ -8,7 +8,7 @@ use glomers::prelude::*;
 use crate::steps::change_first::catch_up;
 use crate::steps::node::Step;
 
-/// Stores the sum of this node's adds, and reads those of the others.
+/// Stores this node's total under its own key, and reads the other nodes' totals from their keys.
 #[derive(Default)]
 pub struct OwnKey {
     /// The sum of this node's adds.

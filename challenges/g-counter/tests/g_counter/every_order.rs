@@ -7,16 +7,16 @@ use g_counter::Ack;
 
 use crate::counter;
 
-/// After each schedule, the nodes keep running, and then every node must return the sum.
+/// At the end of each schedule, the cluster is left to converge. Every node must then return the sum.
 #[test]
-fn adds_count_once_after_every_order() {
-    let explored = explore(&Scope::new(), |order| {
+fn sum_is_correct_under_every_schedule() {
+    let exploration = explore(&Scope::new(), |schedule| {
         let load = Load::of(workload::GCounter)
             .client(0, ["add 1"])
             .client(1, ["add 3"])
             .final_operation("read");
-        let simulation = order.simulation().nodes(2, counter(Ack::SeqKv));
+        let simulation = schedule.simulation().nodes(2, counter(Ack::SeqKv));
         simulation.run(load).assert_safe();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

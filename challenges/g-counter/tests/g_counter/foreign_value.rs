@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
-/// Runs n0 against a seq-kv in which `key` holds a string, and sends it one client's request.
-/// Returns the error that stopped the node, or the reply that the client got.
-fn outcome(variant: Variant, key: &str, request: Value) -> Result<Value, String> {
+/// Runs n0 against a seq-kv in which `key` holds a string, and sends `request` to n0. Returns the error that stopped
+/// the node, or the reply that the client got.
+fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result<Value, String> {
     let (link, to_node, mut from_node) = Link::in_memory();
     let send = |src: &str, body: Value| {
         let message = json!({"src": src, "dest": "n0", "body": body});
@@ -19,7 +19,7 @@ fn outcome(variant: Variant, key: &str, request: Value) -> Result<Value, String>
     let init = json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1"]});
     send("c0", init);
     send("c1", request);
-    let store = async {
+    let fake_seq_kv = async {
         while let Some(line) = from_node.recv().await {
             let message: Value = serde_json::from_str(&line).unwrap();
             let body = &message["body"];
@@ -45,8 +45,8 @@ fn outcome(variant: Variant, key: &str, request: Value) -> Result<Value, String>
     let reply_or_error = async {
         tokio::select! {
             biased;
-            stopped = node => Err(stopped.unwrap_err().to_string()),
-            reply = store => Ok(reply),
+            exit_result = node => Err(exit_result.unwrap_err().to_string()),
+            reply = fake_seq_kv => Ok(reply),
         }
     };
     Builder::new_current_thread()
@@ -59,19 +59,19 @@ fn outcome(variant: Variant, key: &str, request: Value) -> Result<Value, String>
 }
 
 #[test]
-fn hardened_node_stops_and_names_the_key_and_its_value() {
+fn hardened_node_exits_and_reports_the_invalid_value() {
     for key in ["n0", "n1"] {
         let read = json!({"type": "read", "msg_id": 1});
-        let error = outcome(Variant::Versions, key, read).unwrap_err();
+        let error = run_with_foreign_value(Variant::Versions, key, read).unwrap_err();
         let expected = format!(r#"key "{key}" of seq-kv holds "foreign""#);
         assert!(error.contains(&expected), "{error}");
     }
 }
 
 #[test]
-fn one_file_solution_fails_the_add() {
+fn simple_strategy_rejects_the_add() {
     let add = json!({"type": "add", "msg_id": 1, "delta": 1});
-    let reply = outcome(Variant::Simple, "n0", add).unwrap();
+    let reply = run_with_foreign_value(Variant::Simple, "n0", add).unwrap();
     assert_eq!(reply["type"], "error");
     assert!(
         reply["text"]

@@ -30,8 +30,8 @@ fn counter(ack: Ack) -> impl Fn(&Context) -> GCounter + Clone {
     move |_| GCounter::new(ack, ack.period())
 }
 
-/// Returns a node on which every read waits for a refresh.
-fn without_cache(_: &Context) -> GCounter {
+/// Creates a node without a read cache, so that every read waits for a refresh.
+fn uncached_counter(_: &Context) -> GCounter {
     GCounter::new(Ack::SeqKv, Duration::ZERO)
 }
 
@@ -42,12 +42,12 @@ fn load() -> Load {
         .time_limit(secs(20))
 }
 
-/// Returns the time after which every read includes an add that seq-kv has stored.
-fn lag() -> Duration {
+/// Returns the maximum time until a stored add is visible to reads on every node.
+fn max_read_lag() -> Duration {
     2 * Ack::SeqKv.period()
 }
 
-fn report(run: &Run) {
+fn print_metrics(run: &Run) {
     let latency = |f, quantile| run.latency_of(f, quantile);
     eprintln!(
         "{:.3} messages per op, ok {:.4}, add {:?} {:?}, read {:?} {:?}",
@@ -60,7 +60,7 @@ fn report(run: &Run) {
     );
 }
 
-/// Challenge 4. The nodes do not communicate, so a partition cuts nothing.
+/// Challenge 4. The nodes do not communicate, so a partition has no effect.
 #[test]
 fn partition_does_not_affect_the_counter() {
     for_each_seed(|seed| {
@@ -68,26 +68,26 @@ fn partition_does_not_affect_the_counter() {
             .nodes(3, counter(Ack::SeqKv))
             .nemesis(Partition::any().every(secs(10)))
             .run(load());
-        report(&run);
+        print_metrics(&run);
         run.assert_valid();
-        let mut faults = run.history().iter().map(|op| &op.f);
-        assert!(faults.any(|f| f == "start-partition"), "no partition");
+        let mut op_names = run.history().iter().map(|op| &op.f);
+        assert!(op_names.any(|f| f == "start-partition"), "no partition");
         assert_eq!(run.net().dropped, 0);
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.70, "{}", run.messages_per_op());
-        assert_reads_are_fresh(&run, lag());
+        assert_reads_are_fresh(&run, max_read_lag());
     });
 }
 
 /// Challenge 4 with local acknowledgement, where a killed node may lose its most recent adds.
 #[test]
-fn local_acknowledgement_costs_a_tenth_of_a_message() {
+fn local_ack_mode_meets_lower_message_target() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(3, counter(Ack::Local))
             .nemesis(Partition::any().every(secs(10)))
             .run(load());
-        report(&run);
+        print_metrics(&run);
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.10, "{}", run.messages_per_op());
@@ -105,18 +105,18 @@ fn acknowledged_adds_survive_kills() {
             .nemesis(Kill::one().every(secs(2)))
             .nemesis(Pause::one().every(secs(1)))
             .run(load());
-        report(&run);
+        print_metrics(&run);
         run.assert_valid();
         assert!(run.kills() > 0 && run.pauses() > 0);
         assert!(run.ok_fraction() > 0.9, "{}", run.ok_fraction());
-        assert_reads_are_fresh(&run, lag());
+        assert_reads_are_fresh(&run, max_read_lag());
     });
 }
 
 /// Nodes restart faster than the network delivers messages, so writes from a killed process can arrive after writes
 /// from its successor.
 #[test]
-fn late_writes_of_killed_process_are_rejected() {
+fn late_writes_from_a_killed_process_are_rejected() {
     for_seeds(100, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, counter(Ack::SeqKv))
@@ -124,19 +124,19 @@ fn late_writes_of_killed_process_are_rejected() {
             .nemesis(Kill::one().every(ms(150)))
             .run(load().rate(20.0).time_limit(secs(10)).concurrency(12));
         // In some runs no add is acknowledged, so only the workload's verdict is checked.
-        let counter = run.results().workload();
+        let workload_result = run.results().workload();
         assert_eq!(
-            counter.verdict(),
+            workload_result.verdict(),
             Verdict::Valid,
             "{:?}",
-            counter.explanation()
+            workload_result.explanation()
         );
         assert!(run.kills() > 10);
     });
 }
 
 #[test]
-fn local_acknowledgement_loses_adds_not_stored_yet() {
+fn local_ack_mode_loses_unstored_adds_on_kill() {
     let loses_adds = |seed| {
         let run = Simulation::new(Seed(seed))
             .nodes(3, counter(Ack::Local))
@@ -154,11 +154,11 @@ fn local_acknowledgement_loses_adds_not_stored_yet() {
 fn reads_with_zero_period_are_up_to_date() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
-            .nodes(3, without_cache)
+            .nodes(3, uncached_counter)
             .latency(Latency::exponential(ms(10)))
             .nemesis(Kill::one().every(secs(2)))
             .run(load().concurrency(30));
-        report(&run);
+        print_metrics(&run);
         run.assert_valid();
         assert!(run.kills() > 0);
         assert_reads_are_fresh(&run, Duration::ZERO);
@@ -167,7 +167,7 @@ fn reads_with_zero_period_are_up_to_date() {
 }
 
 #[test]
-fn concurrent_clients_share_messages() {
+fn concurrent_adds_are_batched() {
     for_each_seed(|seed| {
         let run = |concurrency, rate: f64| {
             Simulation::new(seed)
@@ -175,35 +175,35 @@ fn concurrent_clients_share_messages() {
                 .latency(Latency::constant(ms(100)))
                 .run(load().rate(rate).concurrency(concurrency))
         };
-        let (few, many) = (run(3, 100.0), run(300, 1000.0));
-        report(&few);
-        report(&many);
-        few.assert_valid();
-        many.assert_valid();
-        assert!(many.messages_per_op() < few.messages_per_op() / 5.0);
-        assert!(many.latency_of("add", 0.99) < ms(1000));
+        let (light_run, heavy_run) = (run(3, 100.0), run(300, 1000.0));
+        print_metrics(&light_run);
+        print_metrics(&heavy_run);
+        light_run.assert_valid();
+        heavy_run.assert_valid();
+        assert!(heavy_run.messages_per_op() < light_run.messages_per_op() / 5.0);
+        assert!(heavy_run.latency_of("add", 0.99) < ms(1000));
     });
 }
 
 /// The store replies after the request timeout, so requests are retried.
 #[test]
-fn retried_write_counts_once() {
+fn retried_write_is_applied_once() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(3, counter(Ack::SeqKv))
             .latency(Latency::exponential(ms(400)))
             .record_all_messages()
             .run(load());
-        report(&run);
+        print_metrics(&run);
         run.assert_valid();
-        let sent = run.journal().events().iter();
+        let events = run.journal().events().iter();
         let mut distinct_writes = BTreeSet::new();
         let mut retry_count = 0;
-        for event in sent.filter(|event| event.kind == EventKind::Send) {
+        for event in events.filter(|event| event.kind == EventKind::Send) {
             let body: serde_json::Value = serde_json::from_str(&event.message.body).unwrap();
             if body["type"] == "cas" {
-                let change = (event.message.src, body["to"].to_string());
-                retry_count += u32::from(!distinct_writes.insert(change));
+                let write = (event.message.src, body["to"].to_string());
+                retry_count += u32::from(!distinct_writes.insert(write));
             }
         }
         assert!(retry_count > 0, "no request was retried");
@@ -212,14 +212,17 @@ fn retried_write_counts_once() {
 
 /// Without client requests, only startup and the final reads send messages.
 #[test]
-fn unused_counter_sends_no_messages() {
+fn idle_counter_sends_no_periodic_messages() {
     for_each_seed(|seed| {
         let run = Simulation::new(seed)
             .nodes(3, counter(Ack::SeqKv))
             .run(Load::of(workload::GCounter).rate(0.0).time_limit(secs(20)));
         run.assert_valid();
-        // Each of three nodes takes over its share, and reads the other two for the final read.
-        let (take_over, refresh) = (4, 2 + 2 * 2);
-        assert_eq!(run.journal().servers.sent, 3 * (take_over + refresh));
+        // Each of three nodes claims its own key at startup, and fetches the other two totals for the final read.
+        let (startup_messages, refresh_messages) = (4, 2 + 2 * 2);
+        assert_eq!(
+            run.journal().servers.sent,
+            3 * (startup_messages + refresh_messages)
+        );
     });
 }

@@ -12,45 +12,47 @@ fn completed<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operatio
 }
 
 fn succeeded<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
-    completed(run, f).filter(|(_, completion)| completion.kind == Kind::Ok)
+    completed_ops(run, f).filter(|(_, completion)| completion.kind == Kind::Ok)
 }
 
-fn number(op: &Operation) -> i64 {
+fn int_value(op: &Operation) -> i64 {
     op.value.as_int().expect("an integer")
 }
 
-/// Asserts that every read includes at least the adds acknowledged `lag` before its invocation, and
-/// at most the adds invoked before its completion.
+/// Asserts that every read lies between two bounds. It must include all adds that were acknowledged at least `lag`
+/// before its invocation. It must not include any add that was invoked after its completion.
 pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
-    let acknowledged: Vec<_> = succeeded(run, "add").collect();
+    let acked_adds: Vec<_> = successful_ops(run, "add").collect();
     let pairs = run.history().pairs();
-    let invoked: Vec<_> = pairs.map(|(op, _)| op).filter(|op| op.f == "add").collect();
-    for (read, answer) in succeeded(run, "read") {
-        let required_adds = acknowledged
+    let invoked_adds: Vec<_> = pairs.map(|(op, _)| op).filter(|op| op.f == "add").collect();
+    for (read, completion) in successful_ops(run, "read") {
+        let required_adds = acked_adds
             .iter()
             .filter(|(_, ack)| ack.index < read.index && ack.time + lag <= read.time);
-        let lower_bound: i64 = required_adds.map(|(add, _)| number(add)).sum();
-        let possible_adds = invoked.iter().take_while(|add| add.index < answer.index);
-        let upper_bound: i64 = possible_adds.map(|add| number(add)).sum();
-        let value = number(answer);
+        let lower_bound: i64 = required_adds.map(|(add, _)| int_value(add)).sum();
+        let possible_adds = invoked_adds
+            .iter()
+            .take_while(|add| add.index < completion.index);
+        let upper_bound: i64 = possible_adds.map(|add| int_value(add)).sum();
+        let value = int_value(completion);
         assert!(
             (lower_bound..=upper_bound).contains(&value),
-            "{value} is not in {lower_bound}..={upper_bound}: {answer:?}"
+            "{value} is not in {lower_bound}..={upper_bound}: {completion:?}"
         );
     }
 }
 
 /// Asserts that reads are monotonic: each is at least as large as every read that completed before its invocation.
 pub fn assert_reads_are_monotonic(run: &Run) {
-    let reads: Vec<_> = succeeded(run, "read").collect();
-    for (read, answer) in &reads {
+    let reads: Vec<_> = successful_ops(run, "read").collect();
+    for (read, completion) in &reads {
         let earlier_reads = reads
             .iter()
             .filter(|(_, earlier)| earlier.index < read.index);
-        let earlier_max = earlier_reads.map(|(_, earlier)| number(earlier)).max();
+        let earlier_max = earlier_reads.map(|(_, earlier)| int_value(earlier)).max();
         assert!(
-            Some(number(answer)) >= earlier_max,
-            "{earlier_max:?} was seen before {answer:?}"
+            Some(int_value(completion)) >= earlier_max,
+            "{earlier_max:?} was seen before {completion:?}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! Recovery from outages. `DESIGN.md` states the bounds.
+//! Tests recovery from outages. `DESIGN.md` documents the time bounds.
 
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
@@ -13,7 +13,7 @@ fn node(_: &Context) -> GCounter {
 }
 
 #[test]
-fn cluster_recovers_from_every_outage_within_the_bounds() {
+fn cluster_recovers_from_outages_within_time_bounds() {
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),
@@ -31,6 +31,6 @@ fn adds_are_stored_if_round_trips_exceed_the_call_timeout() {
         .run(Load::of(workload::GCounter).rate(1.0).time_limit(secs(40)));
     run.assert_safe();
     let events = run.journal().events().iter();
-    let updates = events.filter(|event| format!("{event:?}").contains("cas_ok"));
-    assert!(updates.count() > 12);
+    let cas_replies = events.filter(|event| format!("{event:?}").contains("cas_ok"));
+    assert!(cas_replies.count() > 12);
 }

@@ -14,7 +14,7 @@ fn node(cx: &Context) -> AnyNode {
 }
 
 #[test]
-fn challenge_4_takes_at_most_0_72_messages_per_operation() {
+fn challenge_4_meets_message_target() {
     for_seeds(2, |seed| {
         let run = Simulation::new(seed)
             .nodes(3, node)
@@ -28,7 +28,7 @@ fn challenge_4_takes_at_most_0_72_messages_per_operation() {
 }
 
 #[test]
-fn concurrent_adds_count_once_despite_partitions_and_latency() {
+fn sum_is_correct_despite_partitions_and_latency() {
     for_seeds(3, |seed| {
         Simulation::new(seed)
             .nodes(3, node)
@@ -39,7 +39,7 @@ fn concurrent_adds_count_once_despite_partitions_and_latency() {
     });
 }
 
-/// Nodes restart so quickly that requests of a killed process arrive after those of its successor.
+/// Nodes restart so quickly that requests from a killed process arrive after requests from the restarted process.
 #[test]
 fn acknowledged_adds_survive_kills() {
     for_seeds(3, |seed| {

@@ -1,4 +1,4 @@
-//! Tests what each step of the lesson achieves, and how it fails.
+//! Tests that each step of the lesson succeeds and fails as the lesson describes.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::check::counter::CounterAnalysis;
@@ -19,8 +19,8 @@ fn cluster(seed: Seed, strategy: Variant) -> Simulation {
 }
 
 fn schedule(commands: &str) -> Schedule {
-    let names = ["n0", "n1", "n2"].map(str::to_owned);
-    Schedule::parse(commands, &names).expect("the schedule is valid")
+    let node_names = ["n0", "n1", "n2"].map(str::to_owned);
+    Schedule::parse(commands, &node_names).expect("the schedule is valid")
 }
 
 fn run(seed: Seed, strategy: Variant) -> Run {
@@ -28,19 +28,19 @@ fn run(seed: Seed, strategy: Variant) -> Run {
 }
 
 /// Returns the largest final read and the sum of all adds.
-fn greatest_and_sum(run: &Run) -> (i128, i128) {
-    let counter = run.results().workload_as::<CounterAnalysis>();
-    let counter = counter.expect("the workload is a counter");
-    assert_eq!(counter.uncertain_count, 0);
-    let values = counter.final_reads.iter();
+fn max_read_and_expected_sum(run: &Run) -> (i128, i128) {
+    let analysis = run.results().workload_as::<CounterAnalysis>();
+    let analysis = analysis.expect("the workload is a counter");
+    assert_eq!(analysis.uncertain_count, 0);
+    let values = analysis.final_reads.iter();
     let values = values.map(|read| read.value.as_int().expect("a counter is a number"));
-    let greatest = values.max().expect("every node is read in the end");
-    (greatest.into(), counter.certain)
+    let max_read = values.max().expect("every node is read in the end");
+    (max_read.into(), analysis.certain)
 }
 
 /// This is the scenario in the README's picture.
 #[test]
-fn one_key_loses_one_of_two_concurrent_adds() {
+fn one_key_strategy_loses_a_concurrent_add() {
     let commands = r#"
         {"at": 1, "do": "request", "node": "n0", "body": {"type": "add", "delta": 3}}
         {"at": 1, "do": "request", "node": "n1", "body": {"type": "add", "delta": 4}}
@@ -50,19 +50,19 @@ fn one_key_loses_one_of_two_concurrent_adds() {
         let run = cluster(seed, Variant::OneKey)
             .commands(schedule(commands))
             .run(load);
-        let (greatest, sum) = greatest_and_sum(&run);
-        assert_eq!(sum, 7);
-        assert!(greatest <= 4, "{greatest}");
+        let (max_read, expected_sum) = max_read_and_expected_sum(&run);
+        assert_eq!(expected_sum, 7);
+        assert!(max_read <= 4, "{max_read}");
     });
 }
 
 /// The node that made the last update reads the correct total, which shows that no add was lost.
 #[test]
-fn compare_and_set_loses_no_add_but_reads_are_stale() {
+fn compare_and_set_strategy_keeps_all_adds_but_has_stale_reads() {
     let is_stale = |seed| {
         let run = run(Seed(seed), Variant::CompareAndSet);
-        let (greatest, sum) = greatest_and_sum(&run);
-        assert_eq!(greatest, sum);
+        let (max_read, expected_sum) = max_read_and_expected_sum(&run);
+        assert_eq!(max_read, expected_sum);
         run.verdict() == Verdict::Invalid
     };
     let stale_count = (0..5).filter(|seed| is_stale(*seed)).count();
@@ -87,29 +87,35 @@ fn later_steps_are_valid_without_restarts() {
 }
 
 #[test]
-fn own_key_makes_adds_wait_for_one_round_trip_only() {
-    let slowest = |strategy| run(Seed(1), strategy).latency_of("add", 1.0);
-    let (shared, own) = (slowest(Variant::ChangeFirst), slowest(Variant::OwnKey));
-    assert!(shared > ms(60), "{shared:?}");
-    assert!(own < ms(25), "{own:?}");
+fn own_key_strategy_adds_in_one_round_trip() {
+    let max_add_latency = |strategy| run(Seed(1), strategy).latency_of("add", 1.0);
+    let (shared_key_latency, own_key_latency) = (
+        max_add_latency(Variant::ChangeFirst),
+        max_add_latency(Variant::OwnKey),
+    );
+    assert!(shared_key_latency > ms(60), "{shared_key_latency:?}");
+    assert!(own_key_latency < ms(25), "{own_key_latency:?}");
 }
 
 #[test]
-fn memory_saves_most_messages_and_versions_some_more() {
+fn message_cost_of_each_step_is_in_expected_range() {
     let steps = [
         (Variant::ChangeFirst, 4.0..5.0),
         (Variant::OwnKey, 4.0..5.0),
         (Variant::Memory, 0.7..1.0),
         (Variant::Versions, 0.5..0.7),
     ];
-    for (step, expected) in steps {
-        let messages = run(Seed(1), step).messages_per_op();
-        assert!(expected.contains(&messages), "{step:?}: {messages}");
+    for (step, expected_range) in steps {
+        let messages_per_op = run(Seed(1), step).messages_per_op();
+        assert!(
+            expected_range.contains(&messages_per_op),
+            "{step:?}: {messages_per_op}"
+        );
     }
 }
 
 #[test]
-fn memory_counts_from_zero_after_a_restart_and_versions_does_not() {
+fn restart_breaks_memory_strategy_but_not_versions_strategy() {
     let commands = r#"
         {"at": 5, "do": "kill", "node": "n0"}
         {"at": 6, "do": "restart", "node": "n0"}

@@ -18,11 +18,11 @@ pub fn run(config: &Configuration) -> Run {
 
 /// In some runs no add is acknowledged, so only safety is checked.
 #[test]
-fn random_faults_do_not_change_the_sum() {
+fn sum_is_correct_under_random_faults() {
     swarm().for_each(10, |config| run(config).assert_safe());
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, run);
 }

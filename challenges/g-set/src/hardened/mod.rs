@@ -1,16 +1,16 @@
 //! Step 4, the solution: a delta-state CRDT, which sends only the elements that the receiver lacks.
 //!
 //! Set union is commutative, associative and idempotent. A node can therefore insert its clients' elements immediately
-//! and replicate them later, and all replicas converge. The [`dissemination`] crate delivers the elements through a hub,
-//! in rounds.
+//! and replicate them later, and all replicas converge. The [`dissemination`] crate batches the elements and relays
+//! them through a hub node in periodic gossip rounds.
 
 use dissemination::{Dissemination, Gossip, Windows};
 use glomers::prelude::*;
 
 use crate::steps::node::{Set, Step, StepNode};
 
-/// The time between two rounds. At 100 ms per hop, the median element reaches all nodes within a
-/// second, even on the longest path around a partition. DESIGN.md derives the value.
+/// The interval between gossip rounds. At 100 ms per hop, the median time for an element to reach all nodes is under a
+/// second, even if a partition forces the longest detour. DESIGN.md derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// A node that holds a replica of the set.
@@ -23,7 +23,7 @@ impl GSet {
     }
 }
 
-/// Publishes the elements of this node's clients.
+/// Replicates elements in periodic gossip rounds.
 pub struct Rounds(Dissemination<i64>);
 
 impl Step for Rounds {

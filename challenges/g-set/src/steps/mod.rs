@@ -1,4 +1,4 @@
-//! The steps of the lesson, one file each. They decide how a [`StepNode`](node::StepNode) replicates elements.
+//! The steps of the lesson, one file each. Each step defines how a [`StepNode`](node::StepNode) replicates elements.
 
 pub mod node;
 pub mod once;

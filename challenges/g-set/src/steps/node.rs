@@ -6,19 +6,19 @@ use std::rc::Rc;
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
 
-/// The largest set whose elements the node reports to the player and the book.
-const SHOWN_MAX: usize = 300;
+/// The maximum set size at which the node reports its elements for display in Eddy. Larger sets report only a count.
+const MAX_DISPLAYED_ELEMENTS: usize = 300;
 
-/// A way to replicate elements to the other nodes.
+/// A replication strategy. Each step of the lesson implements this trait.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// A message from node to node, of type `gossip`.
+    /// The body of the `gossip` messages that nodes exchange.
     type Message: DeserializeOwned + 'static;
 
-    /// Sends a client's new element to the other nodes, now or later.
+    /// Called when a client adds a new element. Sends the element to the other nodes, immediately or later.
     fn tell(&self, element: i64, cx: &Context);
 
     /// Returns the elements in a message from another node.
@@ -63,9 +63,9 @@ pub enum Request<M> {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// This node has added the element. The other nodes learn it later.
+    /// This node has added the element. The other nodes receive it asynchronously.
     AddOk {},
-    /// The elements that this node knows.
+    /// The elements in this node's replica.
     ReadOk {
         /// The elements.
         value: Rc<BTreeSet<i64>>,
@@ -114,7 +114,7 @@ impl<S: Step> Node for StepNode<S> {
         cx.show(|| {
             let elements = self.set.now();
             match elements.len() {
-                count @ ..=SHOWN_MAX => json!({ "has": *elements, "count": count }),
+                count @ ..=MAX_DISPLAYED_ELEMENTS => json!({ "has": *elements, "count": count }),
                 count => json!({ "count": count }),
             }
         });

@@ -6,7 +6,7 @@ use glomers::prelude::*;
 
 use crate::steps::node::Step;
 
-/// The message that carries an element from node to node.
+/// A gossip message with a single element.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Element {

@@ -8,7 +8,7 @@ use glomers::prelude::*;
 use crate::steps::node::Step;
 use crate::steps::once::Element;
 
-/// Sends each element in its own message, until it is acknowledged.
+/// Sends each element in its own message, and retries until the message is acknowledged.
 pub struct Retry;
 
 impl Step for Retry {

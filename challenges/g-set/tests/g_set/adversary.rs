@@ -1,4 +1,5 @@
-//! Runs the solution and the steps of the lesson against the adversary.
+//! Runs the solution and the steps of the lesson against the adversary,
+//! a nemesis that watches the traffic and attacks the node in charge.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use g_set::Strategy;
@@ -6,7 +7,8 @@ use glomers::Context;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Returns a swarm with short runs, which are enough because the protocol has no elections to wait for.
+/// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
+/// protocol has no elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
@@ -25,16 +27,16 @@ fn assert_step_survives(step: Strategy) {
 }
 
 #[test]
-fn rounds_lose_no_element() {
+fn rounds_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
 }
 
 #[test]
-fn simple_loses_no_element() {
+fn simple_strategy_survives_adversary() {
     assert_step_survives(Strategy::Simple);
 }
 
 #[test]
-fn retry_loses_no_element() {
+fn retry_strategy_survives_adversary() {
     assert_step_survives(Strategy::Retry);
 }

@@ -11,19 +11,19 @@ use eddy_bench::edn::Value;
 use eddy_bench::history::{Kind, Operation, Process};
 use eddy_bench::simulation::Run;
 
-/// The number of nodes of every run.
+/// The number of nodes in every run.
 pub const NODES: usize = 5;
 
-/// The latency of a message.
-pub const HOP: Duration = Duration::from_millis(100);
+/// The one-way network latency.
+pub const HOP_LATENCY: Duration = Duration::from_millis(100);
 
-/// Returns three medians over all elements: the stable latency, its lower bound, and the difference between the
-/// two. Times are measured from the element's acknowledgement.
+/// Returns three medians over all elements: the stable latency (the time until an element appears in every later read),
+/// its lower bound, and the difference between the two. Times are measured from the element's acknowledgement.
 pub fn median_latencies(run: &Run) -> [Duration; 3] {
     let partitions = Partitions::of(run);
-    let last_miss = last_misses(run);
-    let times = succeeded(run, "add").map(|(add, ack)| {
-        let last_miss = last_miss.get(&number(&ack.value)).copied();
+    let last_miss_times = last_misses(run);
+    let latencies = successful_ops(run, "add").map(|(add, ack)| {
+        let last_miss = last_miss_times.get(&int_value(&ack.value)).copied();
         let stable_latency = last_miss.map_or(Duration::ZERO, |at| at.saturating_sub(ack.time));
         let lower_bound = partitions.earliest_full_delivery(node_of(add), ack.time) - ack.time;
         [
@@ -32,15 +32,15 @@ pub fn median_latencies(run: &Run) -> [Duration; 3] {
             stable_latency.saturating_sub(lower_bound),
         ]
     });
-    let times: Vec<_> = times.collect();
+    let latencies: Vec<_> = latencies.collect();
     [0, 1, 2].map(|column| {
-        let mut times: Vec<Duration> = times.iter().map(|times| times[column]).collect();
-        times.sort_unstable();
-        times[times.len() / 2]
+        let mut values: Vec<Duration> = latencies.iter().map(|row| row[column]).collect();
+        values.sort_unstable();
+        values[values.len() / 2]
     })
 }
 
-/// Returns the node that the client of an operation talks to.
+/// Returns the index of the node that an operation was sent to.
 pub fn node_of(operation: &Operation) -> usize {
     match operation.process {
         Process::Client(process) => process as usize % NODES,
@@ -51,12 +51,12 @@ pub fn node_of(operation: &Operation) -> usize {
 /// Returns the elements in the reply to a read.
 pub fn elements(read: &Operation) -> BTreeSet<i64> {
     match &read.value {
-        Value::Vector(elements_read) => elements_read.iter().map(number).collect(),
+        Value::Vector(elements_read) => elements_read.iter().map(int_value).collect(),
         _ => panic!("a read returns a vector: {read:?}"),
     }
 }
 
-fn number(value: &Value) -> i64 {
+fn int_value(value: &Value) -> i64 {
     value.as_int().expect("elements are integers")
 }
 
@@ -68,17 +68,17 @@ fn succeeded<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operatio
 
 /// Returns, for each element, the invocation time of the last read that did not contain it.
 fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
-    let adds = succeeded(run, "add").map(|(_, ack)| number(&ack.value));
-    let mut pending: BTreeSet<i64> = adds.collect();
+    let adds = successful_ops(run, "add").map(|(_, ack)| int_value(&ack.value));
+    let mut pending_elements: BTreeSet<i64> = adds.collect();
     let mut misses = BTreeMap::new();
-    let mut reads: Vec<_> = succeeded(run, "read").collect();
+    let mut reads: Vec<_> = successful_ops(run, "read").collect();
     reads.sort_by_key(|(read, _)| std::cmp::Reverse(read.time));
-    for (read, answer) in reads {
-        let elements_read = elements(answer);
-        for missing in pending.difference(&elements_read) {
-            misses.insert(*missing, read.time);
+    for (read, completion) in reads {
+        let elements_read = elements(completion);
+        for missing_element in pending_elements.difference(&elements_read) {
+            misses.insert(*missing_element, read.time);
         }
-        pending.retain(|element| elements_read.contains(element));
+        pending_elements.retain(|element| elements_read.contains(element));
     }
     misses
 }
@@ -93,9 +93,9 @@ impl Partitions {
         for op in run.history().iter() {
             match &*op.f {
                 "stop-partition" => partitions.push((op.time, BTreeSet::new())),
-                "start-partition" => {
-                    partitions.extend(blocked(&op.value).map(|blocked| (op.time, blocked)))
-                }
+                "start-partition" => partitions.extend(
+                    parse_blocked_links(&op.value).map(|blocked_links| (op.time, blocked_links)),
+                ),
                 _ => {}
             }
         }
@@ -104,12 +104,14 @@ impl Partitions {
 
     /// Returns the earliest time at or after `at` when the link from `from` to `to` is open.
     fn next_open_time(&self, from: usize, to: usize, at: Duration) -> Duration {
-        let ends = self.0.iter().skip(1).map(|(begin, _)| *begin);
+        let ends = self.0.iter().skip(1).map(|(start, _)| *start);
         let phases = self.0.iter().zip(ends.chain([Duration::MAX]));
-        let mut open =
-            phases.filter(|((_, blocked), end)| *end > at && !blocked.contains(&(to, from)));
-        let ((begin, _), _) = open.next().expect("every partition is healed in the end");
-        at.max(*begin)
+        let mut open_phases = phases
+            .filter(|((_, blocked_links), end)| *end > at && !blocked_links.contains(&(to, from)));
+        let ((start, _), _) = open_phases
+            .next()
+            .expect("every partition is healed in the end");
+        at.max(*start)
     }
 
     /// Returns the earliest time at which every node can have an element that `origin` has at time `at`.
@@ -121,7 +123,8 @@ impl Partitions {
             for from in 0..NODES {
                 for to in 0..NODES {
                     if from != to && arrival_times[from] < Duration::MAX {
-                        let arrival = self.next_open_time(from, to, arrival_times[from]) + HOP;
+                        let arrival =
+                            self.next_open_time(from, to, arrival_times[from]) + HOP_LATENCY;
                         arrival_times[to] = arrival_times[to].min(arrival);
                     }
                 }
@@ -133,19 +136,19 @@ impl Partitions {
 
 /// Parses a partition into `(receiver, sender)` pairs. In `[:isolated {"n1" #{"n2"}}]`, `n1` receives nothing from
 /// `n2`.
-fn blocked(value: &Value) -> Option<BTreeSet<(usize, usize)>> {
-    let [_, Value::Map(isolated)] = value.as_seq()? else {
+fn parse_blocked_links(value: &Value) -> Option<BTreeSet<(usize, usize)>> {
+    let [_, Value::Map(senders_by_receiver)] = value.as_seq()? else {
         return None;
     };
-    let node = |name: &Value| name.as_str()?.strip_prefix('n')?.parse().ok();
-    let mut blocked = BTreeSet::new();
-    for (receiver, senders) in isolated {
+    let parse_node = |name: &Value| name.as_str()?.strip_prefix('n')?.parse().ok();
+    let mut blocked_links = BTreeSet::new();
+    for (receiver, senders) in senders_by_receiver {
         let Value::Set(senders) = senders else {
             return None;
         };
         for sender in senders.iter() {
-            blocked.insert((node(receiver)?, node(sender)?));
+            blocked_links.insert((parse_node(receiver)?, parse_node(sender)?));
         }
     }
-    Some(blocked)
+    Some(blocked_links)
 }

@@ -1,4 +1,4 @@
-//! Recovery from outages. `DESIGN.md` states the bounds.
+//! Tests recovery from outages. `DESIGN.md` documents the time bounds.
 
 use dissemination::Windows;
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
@@ -9,7 +9,7 @@ use glomers::Context;
 use crate::outages::{Bounds, assert_recovers};
 
 #[test]
-fn cluster_recovers_from_every_outage_within_the_bounds() {
+fn cluster_recovers_from_outages_within_time_bounds() {
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),

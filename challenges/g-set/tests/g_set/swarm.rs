@@ -6,7 +6,8 @@ use eddy_bench::workload;
 use g_set::GSet;
 use glomers::prelude::*;
 
-/// Returns a swarm with all faults except crashes, which lose the elements that only the crashed node held.
+/// Returns a swarm with all faults except crashes. A crash would lose the elements that the node has not replicated
+/// yet.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::GSet)
         .nodes(1..=9)
@@ -25,11 +26,11 @@ pub fn run(config: &Configuration) -> Run {
 }
 
 #[test]
-fn random_faults_lose_no_element() {
+fn elements_survive_random_faults() {
     swarm().for_each(10, |config| run(config).assert_valid());
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, run);
 }

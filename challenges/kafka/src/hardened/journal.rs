@@ -1,9 +1,8 @@
-//! A shard's journal: all messages of all its keys in one order.
+//! A shard's journal: a single ordered sequence of the messages for all of the shard's keys.
 //!
-//! With one sequence per shard instead of one per key, nodes exchange a single number about a
-//! shard: a replica is a prefix of its leader's journal, and "I have 713 entries" acknowledges all
-//! of them. The log of a key is derived from the committed part: the key's *n*-th committed message
-//! has offset *n*. Offsets are therefore dense, and every node computes the same ones.
+//! A replica is always a prefix of its leader's journal, so a single number, its length, acknowledges the messages of
+//! all keys. The log of a key is derived from the committed part: the key's *n*-th committed message has offset *n*.
+//! Offsets are therefore dense, and every node computes the same ones.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,13 +20,13 @@ pub struct Entry {
     pub key: Rc<str>,
     /// The client's message.
     pub msg: Value,
-    /// The member that took the request from the client.
+    /// The member that received the request from the client.
     pub origin: Member,
-    /// The number of the request among the origin's requests to this shard, from 1 on.
+    /// The sequence number of the request, counted per origin and shard, starting at 1.
     pub number: u64,
 }
 
-/// An entry on the wire, as an array to keep it short.
+/// The wire format of an entry. It is an array instead of an object to save space.
 type Record = (Rc<str>, Value, Member, u64);
 
 impl From<Record> for Entry {
@@ -49,10 +48,10 @@ impl From<Entry> for Record {
 
 /// The request and the offset of an entry that has just been committed.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Committed {
-    /// The member that took the request.
+pub struct CommittedEntry {
+    /// The member that received the request from the client.
     pub origin: Member,
-    /// The number of the request.
+    /// The sequence number of the request.
     pub number: u64,
     /// The offset of the message in the log of its key.
     pub offset: u64,
@@ -62,12 +61,12 @@ pub struct Committed {
 #[derive(Debug, Default)]
 pub struct Journal {
     entries: Vec<Entry>,
-    /// Number of entries that are committed and never change.
-    committed: usize,
-    /// By key, the positions of its committed messages in `entries`.
+    /// The number of committed entries. These entries never change.
+    committed_len: usize,
+    /// For each key, the positions in `entries` of the key's committed messages.
     logs: BTreeMap<Rc<str>, Vec<usize>>,
-    /// By node, the incarnation and the number of its latest request in `entries`.
-    latest: BTreeMap<usize, (u64, u64)>,
+    /// For each origin node, the incarnation and sequence number of the node's latest request in `entries`.
+    latest_requests: BTreeMap<usize, (u64, u64)>,
 }
 
 impl Journal {
@@ -77,12 +76,12 @@ impl Journal {
     }
 
     /// Returns the number of committed entries.
-    pub fn committed(&self) -> usize {
-        self.committed
+    pub fn committed_len(&self) -> usize {
+        self.committed_len
     }
 
     /// Returns the number of committed messages of each key.
-    pub fn lengths(&self) -> impl Iterator<Item = (&Rc<str>, usize)> {
+    pub fn log_lengths(&self) -> impl Iterator<Item = (&Rc<str>, usize)> {
         self.logs.iter().map(|(key, log)| (key, log.len()))
     }
 
@@ -95,48 +94,47 @@ impl Journal {
     /// therefore be retried without being stored twice.
     pub fn append_next(&mut self, entry: Entry) -> bool {
         let Member { node, incarnation } = entry.origin;
-        let next = match self.latest.get(&node) {
-            Some(&(latest, number)) if latest == incarnation => number + 1,
-            Some(&(latest, _)) if latest > incarnation => return false,
+        let next_number = match self.latest_requests.get(&node) {
+            Some(&(latest_incarnation, number)) if latest_incarnation == incarnation => number + 1,
+            Some(&(latest_incarnation, _)) if latest_incarnation > incarnation => return false,
             _ => 1,
         };
-        let is_next = entry.number == next;
+        let is_next = entry.number == next_number;
         if is_next {
             self.append(entry);
         }
         is_next
     }
 
-    /// Appends an entry of the leader's journal.
+    /// Appends an entry without checking its sequence number. Followers use this for entries from the leader.
     pub fn append(&mut self, entry: Entry) {
         let origin = entry.origin;
-        self.latest
+        self.latest_requests
             .insert(origin.node, (origin.incarnation, entry.number));
         self.entries.push(entry);
     }
 
     /// Removes all entries that are not committed.
-    pub fn forget_uncommitted(&mut self) {
-        self.entries.truncate(self.committed);
-        self.latest.clear();
+    pub fn truncate_uncommitted(&mut self) {
+        self.entries.truncate(self.committed_len);
+        self.latest_requests.clear();
         for Entry { origin, number, .. } in &self.entries {
-            self.latest
+            self.latest_requests
                 .insert(origin.node, (origin.incarnation, *number));
         }
     }
 
-    /// Commits the first `count` entries, or all if there are fewer, and returns those that were
-    /// not committed before.
-    pub fn commit(&mut self, count: usize) -> Vec<Committed> {
-        let count = count.clamp(self.committed, self.entries.len());
-        let range = self.committed..count;
-        self.committed = count;
+    /// Commits the first `count` entries, or all entries if there are fewer. Returns the newly committed entries.
+    pub fn commit(&mut self, count: usize) -> Vec<CommittedEntry> {
+        let count = count.clamp(self.committed_len, self.entries.len());
+        let range = self.committed_len..count;
+        self.committed_len = count;
         range
             .map(|position| {
                 let entry = &self.entries[position];
                 let log = self.logs.entry(entry.key.clone()).or_default();
                 log.push(position);
-                Committed {
+                CommittedEntry {
                     origin: entry.origin,
                     number: entry.number,
                     offset: log.len() as u64 - 1,
@@ -145,8 +143,8 @@ impl Journal {
             .collect()
     }
 
-    /// Returns at most `limit` committed messages of a key from an offset on, without gaps, or
-    /// `None` if there are none.
+    /// Returns up to `limit` consecutive committed messages of `key`, starting at offset `from`. Returns `None` if
+    /// there are none.
     pub fn read(&self, key: &str, from: u64, limit: usize) -> Option<Vec<(u64, &Value)>> {
         let positions = self.logs.get(key)?;
         let tail = positions.get(usize::try_from(from).ok()?..)?;
@@ -169,12 +167,12 @@ mod tests {
     }
 
     #[test]
-    fn offsets_count_the_committed_messages_of_a_key() {
+    fn committed_messages_get_consecutive_offsets_per_key() {
         let mut journal = Journal::default();
         for (number, key) in (1..).zip(["a", "b", "a", "a"]) {
             assert!(journal.append_next(entry(key, 0, 1, number)));
         }
-        let offsets: Vec<u64> = journal.commit(3).iter().map(|c| c.offset).collect();
+        let offsets: Vec<u64> = journal.commit(3).iter().map(|entry| entry.offset).collect();
         assert_eq!(offsets, [0, 0, 1]);
         let messages = |from| journal.read("a", from, 10);
         assert_eq!(messages(0), Some(vec![(0, &1.into()), (1, &3.into())]));
@@ -185,25 +183,28 @@ mod tests {
     }
 
     #[test]
-    fn request_is_stored_once_and_in_its_origins_order() {
+    fn append_next_rejects_duplicates_and_gaps() {
         let mut journal = Journal::default();
         assert!(journal.append_next(entry("a", 0, 1, 1)));
-        assert!(!journal.append_next(entry("a", 0, 1, 1)), "repeated");
+        assert!(!journal.append_next(entry("a", 0, 1, 1)), "duplicate");
         assert!(!journal.append_next(entry("a", 0, 1, 3)), "2 is missing");
         assert!(journal.append_next(entry("a", 1, 1, 1)), "another node");
         assert!(journal.append_next(entry("a", 0, 2, 1)), "restarted");
-        assert!(!journal.append_next(entry("a", 0, 1, 2)), "from before");
+        assert!(
+            !journal.append_next(entry("a", 0, 1, 2)),
+            "earlier incarnation"
+        );
         assert_eq!(journal.len(), 3);
     }
 
     #[test]
-    fn forgotten_entry_can_be_appended_again() {
+    fn truncated_entry_can_be_appended_again() {
         let mut journal = Journal::default();
         journal.append(entry("a", 0, 1, 1));
         journal.commit(1);
         journal.append(entry("a", 0, 1, 2));
-        journal.forget_uncommitted();
-        assert_eq!((journal.len(), journal.committed()), (1, 1));
+        journal.truncate_uncommitted();
+        assert_eq!((journal.len(), journal.committed_len()), (1, 1));
         assert!(journal.append_next(entry("a", 0, 1, 2)));
     }
 }

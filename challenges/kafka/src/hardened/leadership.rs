@@ -2,8 +2,8 @@
 //!
 //! All nodes must agree on these records, so they live in lin-kv. A change is a compare-and-set on the version that the
 //! proposer last saw, so only one of two concurrent changes succeeds. PacificA (Lin et al., 2008) and Kafka's
-//! controller divide the work in the same way. A small linearizable store decides which node may act. It is used only
-//! when that decision changes, and the data never passes through it.
+//! controller divide the work in the same way. A small linearizable store decides which node leads. The store is
+//! contacted only to change that decision, and messages never pass through it.
 
 use glomers::prelude::*;
 
@@ -11,14 +11,13 @@ use crate::hardened::placement;
 
 /// One incarnation of a node: its execution from a start until it is killed.
 ///
-/// Nodes lose their memory when they are killed. A statement about what a node has stored is
-/// therefore always about one incarnation of it.
+/// Nodes lose their memory when they are killed. Stored data therefore belongs to an incarnation, not to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "(usize, u64)", into = "(usize, u64)")]
 pub struct Member {
-    /// The node, as a position in the list of all nodes.
+    /// The node's index in the list of all nodes.
     pub node: usize,
-    /// The number of the incarnation, from 1 on.
+    /// The incarnation number, starting at 1.
     pub incarnation: u64,
 }
 
@@ -37,11 +36,11 @@ impl From<Member> for (usize, u64) {
 /// The leadership record of a shard. Every member that is in sync has all committed entries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leadership {
-    /// Number of changes so far.
+    /// Incremented on every change to the record.
     pub version: u64,
-    /// Number of changes of the leader so far. Within an epoch the leader's journal only grows.
+    /// Incremented on every leader change. Within an epoch the leader's journal only grows.
     pub epoch: u64,
-    /// The only member that appends.
+    /// The only member that may append new entries to the journal.
     pub leader: Member,
     /// The members that must store an entry before it is committed, the leader included.
     pub in_sync: Vec<Member>,
@@ -49,17 +48,17 @@ pub struct Leadership {
 
 impl Leadership {
     /// Returns the initial record, in which every node is in its first incarnation and node *n* leads shard *n*.
-    pub fn initial(shard: usize, nodes: usize, replicas: usize) -> Self {
-        let first = |node| Member {
+    pub fn initial(shard: usize, node_count: usize, replicas: usize) -> Self {
+        let first_incarnation = |node| Member {
             node,
             incarnation: 1,
         };
         Self {
             version: 0,
             epoch: 0,
-            leader: first(shard),
-            in_sync: placement::replicas(shard, nodes, replicas)
-                .map(first)
+            leader: first_incarnation(shard),
+            in_sync: placement::replicas(shard, node_count, replicas)
+                .map(first_incarnation)
                 .collect(),
         }
     }
@@ -73,8 +72,8 @@ impl Leadership {
         }
     }
 
-    /// Returns the next version, in a new epoch of `leader`, which must have been in sync.
-    pub fn led_by(&self, leader: Member, in_sync: Vec<Member>) -> Self {
+    /// Returns the next version, which starts a new epoch under `leader`. The new leader must be an in-sync replica.
+    pub fn with_new_leader(&self, leader: Member, in_sync: Vec<Member>) -> Self {
         Self {
             version: self.version + 1,
             epoch: self.epoch + 1,
@@ -84,27 +83,28 @@ impl Leadership {
     }
 
     /// Returns whether a member is in sync, and so has all committed entries.
-    pub fn includes(&self, member: Member) -> bool {
+    pub fn is_in_sync(&self, member: Member) -> bool {
         self.in_sync.contains(&member)
     }
 }
 
-/// A change of a leadership record, for [`change`].
+/// A proposed change to a leadership record. [`submit_proposal`] submits it to lin-kv.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proposal {
-    /// The shard.
+    /// The index of the shard.
     pub shard: usize,
-    /// The record that the proposer knows.
+    /// The record that the proposer believes to be current.
     pub from: Leadership,
-    /// The proposed record. Proposing `from` again reveals the current record.
+    /// The proposed record. If it equals `from`, the proposal only fetches the current record.
     pub to: Leadership,
 }
 
-/// The value that lin-kv holds about the incarnations of a node.
+/// A node's incarnation counter, as stored in lin-kv.
 #[derive(Serialize, Deserialize)]
-struct Incarnations {
+struct IncarnationCounter {
     count: u64,
-    /// A random number chosen by the latest incarnation, which lets it recognize its own write after a lost reply.
+    /// A random number chosen by the latest incarnation. If a reply is lost, the incarnation uses the token to
+    /// recognize its own write.
     token: u32,
 }
 
@@ -119,16 +119,16 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     let token = cx.rng().random();
     cx.retry_patiently(Backoff::default(), async |cx| {
         let lin_kv = cx.lin_kv();
-        let first = Incarnations { count: 1, token };
-        match lin_kv.create_if_absent(&key, first).await {
+        let initial_counter = IncarnationCounter { count: 1, token };
+        match lin_kv.create_if_absent(&key, initial_counter).await {
             Ok(()) => return Ok(1),
             Err(error) if error.code == ErrorCode::PreconditionFailed => {}
             Err(error) => return Err(error),
         }
-        let increment = |stored: Option<Incarnations>| match stored {
-            Some(stored) if stored.token == token => stored,
-            stored => Incarnations {
-                count: stored.map_or(0, |stored| stored.count) + 1,
+        let increment = |counter: Option<IncarnationCounter>| match counter {
+            Some(counter) if counter.token == token => counter,
+            counter => IncarnationCounter {
+                count: counter.map_or(0, |counter| counter.count) + 1,
                 token,
             },
         };
@@ -137,15 +137,15 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     .await
 }
 
-/// Applies a proposal in lin-kv and returns the resulting record. That is `proposal.to`, unless `proposal.from` was
-/// outdated. Once this returns a record, the change has either been made or never will be. Transient errors are retried
-/// without limit.
+/// Applies a proposal in lin-kv and returns the resulting record. The result is `proposal.to`, unless `proposal.from`
+/// was outdated. On success, the outcome is final: the change has either been made or never will be. Transient errors
+/// are retried without limit.
 ///
 /// # Errors
 ///
 /// Returns an error if lin-kv reports a non-transient error. The change may have been made by an earlier attempt, or
 /// may still be made.
-pub async fn change(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
+pub async fn submit_proposal(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
     let Proposal { shard, from, to } = proposal;
     let key = format!("kafka/leadership/{shard}");
     cx.retry_patiently(Backoff::default(), async |cx| {
@@ -157,8 +157,8 @@ pub async fn change(cx: &Context, proposal: &Proposal) -> Result<Leadership> {
         match outcome {
             Ok(()) => Ok(to.clone()),
             Err(error) if error.code == ErrorCode::PreconditionFailed => {
-                let current: Option<Leadership> = lin_kv.read(&key).await?;
-                current.ok_or(error)
+                let current_record: Option<Leadership> = lin_kv.read(&key).await?;
+                current_record.ok_or(error)
             }
             Err(error) => Err(error),
         }

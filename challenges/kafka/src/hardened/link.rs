@@ -8,56 +8,56 @@ use tokio::time::Instant;
 
 use crate::hardened::retry::RetryTimer;
 
-/// The maximum batching delay for data that no client is waiting for. It bounds the lag of polls on other nodes.
+/// The maximum batching delay for data that no client is waiting for. It bounds how stale a poll on another node can
+/// be.
 pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 
-/// Interval after which an idle link asks for an acknowledgement.
+/// How long a link may be idle before it sends a heartbeat, which requests an acknowledgement.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// Time without an acknowledgement, in excess of two round trips, after which requests that need
-/// this link are held back.
+/// How long an acknowledgement may be overdue, beyond two round trips, before the peer is suspected. Requests that
+/// depend on a suspected peer are held back.
 const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 
-/// Time without an acknowledgement, in excess of two round trips, after which the other side is
-/// considered dead.
+/// How long a peer may go without acknowledging anything, beyond two round trips, before it is considered dead.
 pub const DEAD_AFTER: Duration = Duration::from_secs(1);
 
-/// The most by which one sample may exceed the average round trip. With this cap, an acknowledgement delayed by
-/// a partition or a pause delays the next failover by at most a quarter of this time. A lower cap would adapt more
+/// Round-trip samples are capped at the current average plus this duration. With this cap, an acknowledgement delayed
+/// by a partition or a pause delays the next failover by at most a quarter of this time. A lower cap would adapt more
 /// slowly to a network that really is slow.
 const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 
-/// Number of unacknowledged messages whose times are kept.
+/// The maximum number of unacknowledged messages whose send times are tracked.
 const MAX_UNACKED_MESSAGES: usize = 64;
 
-/// One side of a connection.
+/// This node's end of the connection to one peer.
 #[derive(Debug)]
 pub struct Link {
-    /// The other side's incarnation, or 0 before its first message.
+    /// The peer's incarnation, or 0 before its first message.
     pub incarnation: u64,
     /// The highest message number received.
-    pub received: u64,
-    /// Committed offsets that the other side may not know, each with the number of the first
-    /// message that carried it. All later messages carry it too, until it is acknowledged.
-    pub offsets: BTreeMap<Rc<str>, Option<u64>>,
-    /// The retransmission timer for those offsets.
+    pub highest_received: u64,
+    /// The keys whose committed offsets the peer has not acknowledged. Each key maps to the number of the first message
+    /// that carried its offset. Every later message repeats the offset until the peer acknowledges it.
+    pub unacked_offsets: BTreeMap<Rc<str>, Option<u64>>,
+    /// The retransmission timer for `unacked_offsets`.
     pub offsets_retry: RetryTimer,
-    /// Keys whose committed offsets came from a third node, which may crash before it has sent them to the other side.
-    /// The offsets are piggybacked on the next message that requests an acknowledgement.
+    /// Keys whose committed offsets came from a third node. That node may crash before the peer hears from it, so this
+    /// node relays them. The offsets are piggybacked on the next message that requests an acknowledgement.
     pub relayed_offsets: BTreeSet<Rc<str>>,
-    /// Shards for which the other side may know only an older leadership record.
+    /// The shards for which the peer may have an outdated leadership record.
     pub stale_leaderships: BTreeSet<usize>,
     latest_number: u64,
-    /// Numbers and times of unacknowledged messages.
-    unacked: VecDeque<(u64, Instant)>,
-    /// When the last acknowledgement arrived, or the link began.
+    /// The number and send time of each unacknowledged message.
+    unacked_messages: VecDeque<(u64, Instant)>,
+    /// When the last acknowledgement arrived, or when the link was created or reset.
     acked_at: Instant,
-    /// When the other side's current incarnation was first heard from, or the link began.
-    began_at: Instant,
+    /// When the peer's current incarnation was first heard from, or when the link was created.
+    first_heard_at: Instant,
     round_trip: Duration,
     /// The deadline for sending the next message.
     send_at: Option<Instant>,
-    /// The time by which a client of this node needs the other side's reply.
+    /// The time by which a client of this node needs the peer's reply.
     reply_at: Option<Instant>,
     last_request_at: Option<Instant>,
     heartbeat_at: Instant,
@@ -65,19 +65,19 @@ pub struct Link {
 }
 
 impl Link {
-    /// Returns a link that sends its first message at once.
+    /// Creates a link whose first message is due immediately.
     pub fn new(now: Instant) -> Self {
         Self {
             incarnation: 0,
-            received: 0,
-            offsets: BTreeMap::new(),
+            highest_received: 0,
+            unacked_offsets: BTreeMap::new(),
             offsets_retry: RetryTimer::default(),
             relayed_offsets: BTreeSet::new(),
             stale_leaderships: BTreeSet::new(),
             latest_number: 0,
-            unacked: VecDeque::new(),
+            unacked_messages: VecDeque::new(),
             acked_at: now,
-            began_at: now,
+            first_heard_at: now,
             round_trip: Duration::ZERO,
             send_at: Some(now),
             reply_at: None,
@@ -87,8 +87,8 @@ impl Link {
         }
     }
 
-    /// Resets the link for a new incarnation of the other side, which has lost its state.
-    pub fn restart(&mut self, incarnation: u64, now: Instant) {
+    /// Resets the link for a new incarnation of the peer, which has lost its state.
+    pub fn reset_for_incarnation(&mut self, incarnation: u64, now: Instant) {
         let (latest_number, round_trip) = (self.latest_number, self.round_trip);
         *self = Self {
             incarnation,
@@ -100,7 +100,7 @@ impl Link {
 
     /// Schedules a message for `at` or earlier.
     pub fn send_by(&mut self, at: Instant) {
-        self.send_at = Some(self.send_at.map_or(at, |earlier| earlier.min(at)));
+        self.send_at = Some(self.send_at.map_or(at, |scheduled_at| scheduled_at.min(at)));
     }
 
     /// Schedules a message for `send_at` or earlier, with a reply by `reply_at`.
@@ -121,31 +121,36 @@ impl Link {
         }
     }
 
-    /// Schedules the reply to a request of the other side.
-    pub fn reply_within(&mut self, within: Duration, now: Instant) {
+    /// Schedules the reply to a request from the peer, to be sent within `budget`.
+    pub fn reply_within(&mut self, budget: Duration, now: Instant) {
         self.last_request_at = Some(now);
-        self.send_by(now + within);
+        self.send_by(now + budget);
     }
 
-    /// Records that a message arrived, with its own number and the number that it acknowledges.
-    pub fn on_message(&mut self, number: Option<u64>, acked: u64, now: Instant) {
+    /// Records an incoming message. `number` is set if the message requests an acknowledgement, and `acked_number` is
+    /// the highest message number that it acknowledges.
+    pub fn on_message(&mut self, number: Option<u64>, acked_number: u64, now: Instant) {
         if let Some(number) = number {
-            self.received = self.received.max(number);
+            self.highest_received = self.highest_received.max(number);
             self.owes_ack = true;
             self.send_by(now + BACKGROUND_SEND_DELAY);
         }
-        let count = self.unacked.partition_point(|(number, _)| *number <= acked);
-        // Acknowledgements are cumulative, so the earlier messages may have been lost in a partition.
-        let latest = self.unacked.drain(..count).next_back();
-        if let Some((_, sent_at)) = latest {
+        let acked_count = self
+            .unacked_messages
+            .partition_point(|(number, _)| *number <= acked_number);
+        // Sample the round trip from the newest acknowledged message only. Acknowledgements are cumulative, so the
+        // older messages may have been lost in a partition.
+        let newest_acked = self.unacked_messages.drain(..acked_count).next_back();
+        if let Some((_, sent_at)) = newest_acked {
             self.acked_at = now;
             let sample = (now - sent_at).min(self.round_trip + MAX_ROUND_TRIP_EXCESS);
             self.round_trip = (self.round_trip * 7 + sample) / 8;
         }
-        let before = self.offsets.len();
-        self.offsets
-            .retain(|_, carried_by| carried_by.is_none_or(|number| number > acked));
-        self.update_offsets_retry(self.offsets.len() < before, now);
+        let previous_len = self.unacked_offsets.len();
+        self.unacked_offsets.retain(|_, first_message_number| {
+            first_message_number.is_none_or(|number| number > acked_number)
+        });
+        self.update_offsets_retry(self.unacked_offsets.len() < previous_len, now);
     }
 
     /// Returns whether the link has been idle for so long that it needs a heartbeat.
@@ -153,7 +158,7 @@ impl Link {
         self.heartbeat_at <= now
     }
 
-    /// Returns whether a message from the other side still needs an acknowledgement.
+    /// Returns whether a message from the peer still needs an acknowledgement.
     pub fn owes_ack(&self) -> bool {
         self.owes_ack
     }
@@ -162,14 +167,13 @@ impl Link {
     pub fn next_number(&mut self, now: Instant) -> u64 {
         self.latest_number += 1;
         self.heartbeat_at = now + HEARTBEAT_INTERVAL;
-        if self.unacked.len() < MAX_UNACKED_MESSAGES {
-            self.unacked.push_back((self.latest_number, now));
+        if self.unacked_messages.len() < MAX_UNACKED_MESSAGES {
+            self.unacked_messages.push_back((self.latest_number, now));
         }
         self.latest_number
     }
 
-    /// Records that a message is sent. Returns the time that the other side has for its reply, if a
-    /// client waits for it.
+    /// Records an outgoing message. If a client is waiting for the peer's reply, returns the time left for that reply.
     pub fn on_sent(&mut self, now: Instant) -> Option<Duration> {
         self.send_at = None;
         self.owes_ack = false;
@@ -182,11 +186,11 @@ impl Link {
         (self.send_at, self.reply_at) = (None, None);
     }
 
-    /// Starts or stops the retries of committed offsets that were sent.
-    pub fn update_offsets_retry(&mut self, progress: bool, now: Instant) {
-        let outstanding = self.offsets.values().any(Option::is_some);
+    /// Starts or stops the retransmission timer for committed offsets.
+    pub fn update_offsets_retry(&mut self, made_progress: bool, now: Instant) {
+        let has_unacked = self.unacked_offsets.values().any(Option::is_some);
         self.offsets_retry
-            .update(outstanding, progress, self.round_trip, now);
+            .update(has_unacked, made_progress, self.round_trip, now);
     }
 
     /// Returns whether the scheduled message must be sent now.
@@ -194,10 +198,10 @@ impl Link {
         self.send_at.is_some_and(|at| at <= now)
     }
 
-    /// Returns when this link next needs attention.
+    /// Returns the deadline of this link's next timer.
     pub fn wake_at(&self) -> Instant {
-        let times = [self.send_at, self.offsets_retry.fires_at()];
-        times
+        let deadlines = [self.send_at, self.offsets_retry.fires_at()];
+        deadlines
             .into_iter()
             .flatten()
             .fold(self.heartbeat_at, Instant::min)
@@ -205,28 +209,29 @@ impl Link {
 
     /// Returns whether an acknowledgement is overdue.
     pub fn is_suspect(&self, now: Instant) -> bool {
-        let oldest = self.unacked.front();
-        oldest.is_some_and(|(_, sent_at)| now - *sent_at > SUSPECT_AFTER + 2 * self.round_trip)
+        let oldest_unacked = self.unacked_messages.front();
+        oldest_unacked
+            .is_some_and(|(_, sent_at)| now - *sent_at > SUSPECT_AFTER + 2 * self.round_trip)
     }
 
-    /// Returns when the last acknowledgement arrived, or the link began.
+    /// Returns the time at which the last acknowledgement arrived, or when the link was created or reset.
     pub fn acked_at(&self) -> Instant {
         self.acked_at
     }
 
-    /// Returns the time since which the other side has been considered dead, or `None` if it is alive.
+    /// Returns the time since which the peer has been considered dead, or `None` if it is alive.
     pub fn dead_since(&self, now: Instant) -> Option<Instant> {
         let at = self.acked_at + DEAD_AFTER + 2 * self.round_trip;
         (at < now).then_some(at)
     }
 
-    /// Returns the moving average of the time until an acknowledgement.
+    /// Returns the moving average of the round-trip time.
     pub fn round_trip(&self) -> Duration {
         self.round_trip
     }
 
-    /// Returns when the other side's current incarnation was first heard from.
-    pub fn began_at(&self) -> Instant {
-        self.began_at
+    /// Returns the time at which the peer's current incarnation was first heard from.
+    pub fn first_heard_at(&self) -> Instant {
+        self.first_heard_at
     }
 }

@@ -10,9 +10,9 @@
 //!
 //! The modules, in reading order:
 //!
-//! 1. `leadership`: each shard's leader and in-sync replicas in lin-kv; `placement`: the initial ones;
-//! 2. `journal`: the entries of a shard; `requests`: the sends that await an offset;
-//! 3. `wire`: the message between brokers;
+//! 1. `leadership` and `placement`: each shard's leader and in-sync replicas, and their initial assignment;
+//! 2. `journal` and `requests`: the entries of a shard, and the sends that are waiting for an offset;
+//! 3. `wire`: the format of messages between brokers;
 //! 4. `shard`: replication, on the leader and on the followers;
 //! 5. `link` and `retry`: batching, failure detection and retries;
 //! 6. `broker`: one node's shards and links together, as a state machine without I/O;
@@ -42,10 +42,11 @@ use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
 
-/// Time after which a send fails definitely, if its leader cannot be reached.
+/// How long a send waits for a reachable leader before it fails with a definite error.
 const REFUSE_AFTER: Duration = Duration::from_millis(900);
 
-/// Time after which the outcome of a send is reported as unknown. Clients wait a little longer.
+/// How long a send waits for its commit before the outcome is reported as unknown. The clients' own timeout is slightly
+/// longer.
 const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How long a node waits after starting before it sends anything, unless it receives a message first. The other nodes
@@ -103,80 +104,79 @@ enum Message<'a> {
 /// A node of the cluster: a broker with timers, a network and lin-kv.
 pub struct Kafka {
     broker: RefCell<Broker>,
-    /// Whether lin-kv has registered this incarnation. Before that the node sends no messages to others.
+    /// Whether lin-kv has registered this incarnation. Until then, the node sends nothing to its peers.
     is_started: Cell<bool>,
-    started: Notify,
-    /// Notified when a message arrives before the start.
-    contacted: Notify,
-    /// Notified when a timer fires earlier than `sleeps_until`.
+    start_signal: Notify,
+    /// Notified when a message arrives before the broker has started.
+    first_message_signal: Notify,
+    /// Notified when the broker's next deadline moves to before `timer_deadline`.
     timer_changed: Notify,
-    sleeps_until: Cell<Option<Instant>>,
-    proposed: Notify,
+    timer_deadline: Cell<Option<Instant>>,
+    proposal_signal: Notify,
 }
 
 impl Kafka {
-    /// Returns a node without data.
+    /// Creates a node with empty logs.
     pub fn new(cx: &Context, settings: Settings) -> Self {
         let nodes = cx.nodes();
         let me = nodes.iter().position(|node| **node == *cx.id());
-        let me = me.expect("a node is one of the nodes");
+        let me = me.expect("the node list contains this node");
         let mut broker = Broker::new(me, nodes.len(), settings.for_nodes(nodes.len()));
-        let is_alone = nodes.len() == 1;
-        if is_alone {
+        let is_single_node = nodes.len() == 1;
+        if is_single_node {
             broker.start(1, Instant::now());
         }
         Self {
             broker: RefCell::new(broker),
-            is_started: Cell::new(is_alone),
-            started: Notify::new(),
-            contacted: Notify::new(),
+            is_started: Cell::new(is_single_node),
+            start_signal: Notify::new(),
+            first_message_signal: Notify::new(),
             timer_changed: Notify::new(),
-            sleeps_until: Cell::new(None),
-            proposed: Notify::new(),
+            timer_deadline: Cell::new(None),
+            proposal_signal: Notify::new(),
         }
     }
 
     async fn send(&self, key: Rc<str>, msg: Value, cx: &Context) -> Result<Reply> {
         check_nesting(&msg)?;
-        if !is_exact(&msg) {
+        if !has_only_exact_numbers(&msg) {
             let text = "integers of more than 64 bits cannot be stored exactly";
             return Err(Error::malformed_request(text));
         }
         let now = Instant::now();
-        let (ticket, mut offset) = self.broker.borrow_mut().submit(key, msg, now);
-        self.send_output(cx);
-        if let Ok(committed) = timeout(REFUSE_AFTER, &mut offset).await {
-            let offset = committed.map_err(|_| Error::crash("the request was dropped"))?;
+        let (ticket, mut offset_receiver) = self.broker.borrow_mut().submit(key, msg, now);
+        self.flush_output(cx);
+        if let Ok(result) = timeout(REFUSE_AFTER, &mut offset_receiver).await {
+            let offset = result.map_err(|_| Error::crash("the request was dropped"))?;
             return Ok(Reply::SendOk { offset });
         }
         if self.broker.borrow_mut().withdraw(ticket) {
             let text = "the key's leader cannot be reached; nothing was stored";
             return Err(Error::temporarily_unavailable(text));
         }
-        match timeout_at(now + SEND_TIMEOUT, offset).await {
+        match timeout_at(now + SEND_TIMEOUT, offset_receiver).await {
             Ok(Ok(offset)) => Ok(Reply::SendOk { offset }),
             _ => Err(Error::timeout("sent to replicas that do not answer")),
         }
     }
 
-    /// Sends the broker's messages that are due, and wakes the tasks that run its timers and its
-    /// proposals.
-    fn send_output(&self, cx: &Context) {
+    /// Sends the broker's messages that are due, and wakes the timer and proposal tasks if they have new work.
+    fn flush_output(&self, cx: &Context) {
         let mut broker = self.broker.borrow_mut();
-        for (node, mut batch) in broker.take_due(Instant::now()) {
+        for (node, mut batch) in broker.take_due_batches(Instant::now()) {
             // `word` is the message's label in Eddy's live view and player.
             batch.word = cx.is_watched().then(|| batch.describe());
             cx.send(&cx.nodes()[node], &Message::Batch(&batch));
         }
-        for line in broker.take_log() {
+        for line in broker.take_log_lines() {
             cx.log(&line);
         }
         if broker.has_proposal() {
-            self.proposed.notify_one();
+            self.proposal_signal.notify_one();
         }
         cx.show(|| broker.display_state(cx.nodes()));
         let wake_at = broker.wake_at();
-        if self.sleeps_until.get().is_some_and(|at| wake_at < at) {
+        if self.timer_deadline.get().is_some_and(|at| wake_at < at) {
             self.timer_changed.notify_one();
         }
     }
@@ -184,7 +184,7 @@ impl Kafka {
     /// Registers this incarnation and starts the broker, once the other nodes are likely to be running.
     async fn start(&self, cx: &Context) {
         // Wait for the first message or for the startup delay, whichever comes first.
-        let _ = timeout(STARTUP_DELAY, self.contacted.notified()).await;
+        let _ = timeout(STARTUP_DELAY, self.first_message_signal.notified()).await;
         let incarnation = loop {
             match leadership::begin_incarnation(cx).await {
                 Ok(incarnation) => break incarnation,
@@ -194,38 +194,38 @@ impl Kafka {
         };
         self.broker.borrow_mut().start(incarnation, Instant::now());
         self.is_started.set(true);
-        self.started.notify_waiters();
-        self.send_output(cx);
+        self.start_signal.notify_waiters();
+        self.flush_output(cx);
     }
 
     /// Fires the broker's timers.
     async fn run_timers(&self, cx: &Context) {
         loop {
             let wake_at = self.broker.borrow().wake_at();
-            self.sleeps_until.set(Some(wake_at));
+            self.timer_deadline.set(Some(wake_at));
             tokio::select! {
                 biased;
                 () = sleep_until(wake_at) => {}
                 () = self.timer_changed.notified() => {}
             }
-            self.sleeps_until.set(None);
+            self.timer_deadline.set(None);
             self.broker.borrow_mut().handle_timers(Instant::now());
-            self.send_output(cx);
+            self.flush_output(cx);
         }
     }
 
     /// Submits the broker's proposals to lin-kv, one at a time.
     async fn run_proposals(&self, cx: &Context) {
         loop {
-            self.proposed.notified().await;
+            self.proposal_signal.notified().await;
             loop {
                 let Some(proposal) = self.broker.borrow_mut().take_proposal() else {
                     break;
                 };
-                let outcome = leadership::change(cx, &proposal).await;
+                let outcome = leadership::submit_proposal(cx, &proposal).await;
                 let (mut broker, now) = (self.broker.borrow_mut(), Instant::now());
                 match outcome {
-                    Ok(leadership) => broker.on_decided(&proposal, leadership, now),
+                    Ok(leadership) => broker.on_proposal_decided(&proposal, leadership, now),
                     Err(e) => {
                         let shard = proposal.shard;
                         cx.log(&format!("lin-kv cannot change shard {shard}: {e}"));
@@ -233,7 +233,7 @@ impl Kafka {
                     }
                 }
                 drop(broker);
-                self.send_output(cx);
+                self.flush_output(cx);
             }
         }
     }
@@ -241,14 +241,14 @@ impl Kafka {
     async fn receive(&self, batch: Batch, cx: &Context) -> Result<()> {
         // There is no await between the check and the wait, so the notification is not missed.
         if !self.is_started.get() {
-            self.started.notified().await;
+            self.start_signal.notified().await;
         }
         let sender = cx.nodes().iter().position(|node| **node == *cx.sender());
         let sender = sender.ok_or_else(|| Error::abort("only brokers send batches"))?;
         self.broker
             .borrow_mut()
             .receive(sender, batch, Instant::now());
-        self.send_output(cx);
+        self.flush_output(cx);
         Ok(())
     }
 }
@@ -260,7 +260,7 @@ impl Node for Kafka {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         if !self.is_started.get() {
-            self.contacted.notify_one();
+            self.first_message_signal.notify_one();
         }
         Ok(Some(match request {
             Request::Send { key, msg } => self.send(key, msg, cx).await?,
@@ -271,7 +271,7 @@ impl Node for Kafka {
                 self.broker
                     .borrow_mut()
                     .commit_offsets(offsets, Instant::now());
-                self.send_output(cx);
+                self.flush_output(cx);
                 Reply::CommitOffsetsOk
             }
             Request::ListCommittedOffsets { keys } => Reply::ListCommittedOffsetsOk {
@@ -295,14 +295,14 @@ impl Node for Kafka {
 
 /// Returns whether all numbers in a message were parsed exactly. The runtime reads integers that do not fit in 64 bits
 /// as floats, so only floats of magnitude 2⁶³ or more may have lost digits.
-fn is_exact(msg: &Value) -> bool {
+fn has_only_exact_numbers(msg: &Value) -> bool {
     const LIMIT: f64 = (1_u64 << 63) as f64;
     match msg {
         Value::Number(number) if number.is_f64() => {
             number.as_f64().is_some_and(|float| float.abs() < LIMIT)
         }
-        Value::Array(items) => items.iter().all(is_exact),
-        Value::Object(fields) => fields.values().all(is_exact),
+        Value::Array(items) => items.iter().all(has_only_exact_numbers),
+        Value::Object(fields) => fields.values().all(has_only_exact_numbers),
         _ => true,
     }
 }

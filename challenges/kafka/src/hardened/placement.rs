@@ -1,37 +1,35 @@
-//! Placement: the shard of a key, and the nodes that store a shard. Every node computes the same
-//! placement without communication.
+//! Assigns keys to shards, and shards to nodes. Every node computes the same assignment without communication.
 //!
-//! A key belongs to the shard with the highest hash of key and shard (rendezvous hashing: Thaler
-//! and Ravishankar, 1998). There are as many shards as nodes, and shard *n* starts with node *n* as
-//! its leader. Unlike with `hash(key) mod n`, an additional shard would take an equal part of the
-//! keys of each other shard and move no key between the others.
+//! A key belongs to the shard with the highest `hash(key, shard)` (rendezvous hashing: Thaler and Ravishankar, 1998).
+//! There are as many shards as nodes, and shard *n* starts with node *n* as its leader. Unlike with `hash(key) mod n`,
+//! adding a shard would move keys only to the new shard, and equally from each existing shard.
 
 use glomers::stable_hash;
 
-/// Returns the shard of a key; every shard gets an equal part of the keys.
+/// Returns the shard that owns `key`. Keys are spread evenly across the shards.
 ///
 /// # Panics
 ///
 /// Panics if there are no shards.
-pub fn shard_of(key: &str, shards: usize) -> usize {
-    (0..shards)
+pub fn shard_of(key: &str, shard_count: usize) -> usize {
+    (0..shard_count)
         .max_by_key(|shard| hash(key, *shard))
         .expect("a cluster has nodes, so it has shards")
 }
 
 /// Returns the nodes that store a shard when the cluster starts, beginning with its leader.
-pub fn replicas(shard: usize, nodes: usize, replicas: usize) -> impl Iterator<Item = usize> {
-    preference(shard, nodes).take(replicas)
+pub fn replicas(shard: usize, node_count: usize, replicas: usize) -> impl Iterator<Item = usize> {
+    preferred_nodes(shard, node_count).take(replicas)
 }
 
 /// Returns all nodes in order of preference as replicas of a shard. Shard *n* prefers node *n*, followed by that node's
 /// successors on a ring.
-pub fn preference(shard: usize, nodes: usize) -> impl Iterator<Item = usize> {
-    (0..nodes).map(move |distance| (shard + distance) % nodes)
+pub fn preferred_nodes(shard: usize, node_count: usize) -> impl Iterator<Item = usize> {
+    (0..node_count).map(move |distance| (shard + distance) % node_count)
 }
 
-/// Hashes a shard and a key with [`stable_hash`] and the finalizer of splitmix64, which spreads the
-/// bits: FNV-1a hardly changes the high bits for short inputs, and these decide the comparison.
+/// Hashes a shard and a key with [`stable_hash`] (FNV-1a), then mixes the bits with the splitmix64 finalizer. For short
+/// inputs FNV-1a barely changes the high bits, which decide which hash is highest.
 fn hash(key: &str, shard: usize) -> u64 {
     let shard = (shard as u64).to_le_bytes();
     let hash = stable_hash(&[&shard, key.as_bytes()].concat());
@@ -46,23 +44,23 @@ mod tests {
 
     #[test]
     fn keys_are_spread_evenly_over_shards() {
-        for shards in [1, 2, 3, 5] {
-            let mut load = vec![0; shards];
+        for shard_count in [1, 2, 3, 5] {
+            let mut keys_per_shard = vec![0; shard_count];
             for key in 0..3000 {
-                load[shard_of(&key.to_string(), shards)] += 1;
+                keys_per_shard[shard_of(&key.to_string(), shard_count)] += 1;
             }
-            let fair = 3000 / shards;
-            for count in load {
+            let expected_count = 3000 / shard_count;
+            for count in keys_per_shard {
                 assert!(
-                    count * 10 > fair * 9 && count * 10 < fair * 11,
-                    "{count} of {fair}"
+                    count * 10 > expected_count * 9 && count * 10 < expected_count * 11,
+                    "{count} of {expected_count}"
                 );
             }
         }
     }
 
     #[test]
-    fn additional_shard_moves_no_key_between_the_others() {
+    fn adding_a_shard_moves_keys_only_to_the_new_shard() {
         for key in 0..1000 {
             let key = key.to_string();
             let (before, after) = (shard_of(&key, 4), shard_of(&key, 5));
@@ -71,13 +69,13 @@ mod tests {
     }
 
     #[test]
-    fn nodes_store_equally_many_shards() {
-        let mut stored = [0; 5];
+    fn replicas_are_spread_evenly_over_nodes() {
+        let mut shards_per_node = [0; 5];
         for shard in 0..5 {
             for node in replicas(shard, 5, 3) {
-                stored[node] += 1;
+                shards_per_node[node] += 1;
             }
         }
-        assert_eq!(stored, [3; 5]);
+        assert_eq!(shards_per_node, [3; 5]);
     }
 }

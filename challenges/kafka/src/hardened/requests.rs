@@ -1,8 +1,8 @@
-//! The unanswered sends of this node's clients for one shard.
+//! Tracks the unanswered `send` requests from this node's clients for one shard.
 //!
-//! A request is *held* until the shard's leader is reachable. It is *in flight* once it has a number and may be in a
-//! journal. A held request can be withdrawn, and then definitely has no effect. A request in flight is retried until it
-//! is committed.
+//! A request is *held* until the shard's leader is reachable. It is *in flight* once it has been assigned a sequence
+//! number, and from then on it may be in a journal. A held request can be withdrawn, and then definitely has no effect.
+//! A request in flight is retried until it is committed.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -12,9 +12,9 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::hardened::retry::RetryTimer;
-use crate::hardened::wire::Forwarded;
+use crate::hardened::wire::ForwardedRequests;
 
-/// A message for a log, and the channel for its offset.
+/// A client's `send` request, with the channel on which its offset is returned.
 #[derive(Debug)]
 pub struct Request {
     ticket: u64,
@@ -28,36 +28,39 @@ pub struct Request {
 /// The unanswered sends for one shard, in the order in which clients sent them.
 #[derive(Debug, Default)]
 pub struct Requests {
-    tickets: u64,
+    last_ticket: u64,
     held: VecDeque<Request>,
-    /// Requests with consecutive numbers, of which the last is `latest`.
+    /// The requests in flight. Their sequence numbers are consecutive and end at `latest_number`.
     in_flight: VecDeque<Request>,
-    latest: u64,
-    /// Number of requests in flight that were sent to the current leader.
-    sent: usize,
-    /// Retries of requests that the leader has not answered.
+    latest_number: u64,
+    /// How many of the requests in flight have been sent to the current leader.
+    sent_count: usize,
+    /// The retransmission timer for requests that the leader has not answered.
     pub retry: RetryTimer,
 }
 
 impl Requests {
-    /// Holds a request. Returns a ticket to withdraw it, and the channel for its offset.
+    /// Queues a request as held. Returns a ticket for withdrawing the request, and a channel that yields its offset.
     pub fn hold(&mut self, key: Rc<str>, msg: Value) -> (u64, oneshot::Receiver<u64>) {
-        let (reply, offset) = oneshot::channel();
-        self.tickets += 1;
-        let ticket = self.tickets;
+        let (reply, offset_receiver) = oneshot::channel();
+        self.last_ticket += 1;
+        let ticket = self.last_ticket;
         self.held.push_back(Request {
             ticket,
             key,
             msg,
             reply,
         });
-        (ticket, offset)
+        (ticket, offset_receiver)
     }
 
     /// Removes a request if it is still held, and returns whether it was removed.
     pub fn withdraw(&mut self, ticket: u64) -> bool {
-        let position = self.held.iter().position(|held| held.ticket == ticket);
-        position.and_then(|held| self.held.remove(held)).is_some()
+        let position = self
+            .held
+            .iter()
+            .position(|request| request.ticket == ticket);
+        position.and_then(|index| self.held.remove(index)).is_some()
     }
 
     /// Returns whether all requests are answered.
@@ -66,52 +69,53 @@ impl Requests {
     }
 
     /// Returns whether any requests are held.
-    pub fn is_holding(&self) -> bool {
+    pub fn has_held_requests(&self) -> bool {
         !self.held.is_empty()
     }
 
-    /// Numbers all held requests: they are in flight from now on.
+    /// Assigns sequence numbers to all held requests, which puts them in flight.
     pub fn release(&mut self) {
-        self.latest += self.held.len() as u64;
+        self.latest_number += self.held.len() as u64;
         self.in_flight.append(&mut self.held);
     }
 
     /// Returns the requests in flight with their numbers.
     pub fn in_flight(&self) -> impl Iterator<Item = (u64, &Request)> {
-        (self.first()..).zip(&self.in_flight)
+        (self.first_number()..).zip(&self.in_flight)
     }
 
-    /// Returns the requests that were not sent to the current leader yet, if there are any, and
-    /// marks them as sent.
-    pub fn take_unsent(&mut self) -> Option<Forwarded> {
-        let unsent = self.in_flight.range(self.sent..);
-        let forwarded = Forwarded {
-            first: self.first() + self.sent as u64,
-            requests: unsent.map(|r| (r.key.clone(), r.msg.clone())).collect(),
+    /// Returns the requests that have not yet been sent to the current leader, and marks them as sent. Returns `None`
+    /// if there are none.
+    pub fn take_unsent(&mut self) -> Option<ForwardedRequests> {
+        let unsent = self.in_flight.range(self.sent_count..);
+        let forwarded_requests = ForwardedRequests {
+            first: self.first_number() + self.sent_count as u64,
+            requests: unsent
+                .map(|request| (request.key.clone(), request.msg.clone()))
+                .collect(),
         };
-        self.sent = self.in_flight.len();
-        (!forwarded.requests.is_empty()).then_some(forwarded)
+        self.sent_count = self.in_flight.len();
+        (!forwarded_requests.requests.is_empty()).then_some(forwarded_requests)
     }
 
-    /// Marks all requests as unsent, since there is a new leader.
+    /// Marks all requests as unsent. Called when the leader changes.
     pub fn rewind(&mut self) {
-        self.sent = 0;
+        self.sent_count = 0;
         self.retry = RetryTimer::default();
     }
 
-    /// Marks all requests as unsent if they have been unanswered for too long, and returns whether
-    /// it did.
+    /// Marks all requests as unsent if the retransmission timer has fired. Returns whether it has fired.
     pub fn rewind_if_overdue(&mut self, now: Instant) -> bool {
         let is_overdue = self.retry.take_fired(now);
         if is_overdue {
-            self.sent = 0;
+            self.sent_count = 0;
         }
         is_overdue
     }
 
     /// Returns whether any requests were sent to the leader and not answered.
-    pub fn awaits_leader(&self) -> bool {
-        self.sent > 0
+    pub fn awaits_leader_reply(&self) -> bool {
+        self.sent_count > 0
     }
 
     /// Answers a request whose message is committed.
@@ -123,18 +127,18 @@ impl Requests {
     pub fn resolve(&mut self, number: u64, offset: u64) {
         assert_eq!(
             number,
-            self.first(),
+            self.first_number(),
             "an origin's requests are committed in order, each once"
         );
         let request = self.in_flight.pop_front();
         let request = request.expect("only requests in flight are committed");
-        self.sent = self.sent.saturating_sub(1);
+        self.sent_count = self.sent_count.saturating_sub(1);
         // The client may have given up, in which case the channel is closed.
         let _ = request.reply.send(offset);
     }
 
-    fn first(&self) -> u64 {
-        self.latest + 1 - self.in_flight.len() as u64
+    fn first_number(&self) -> u64 {
+        self.latest_number + 1 - self.in_flight.len() as u64
     }
 }
 
@@ -142,7 +146,7 @@ impl Requests {
 mod tests {
     use super::*;
 
-    fn numbers(requests: &Requests) -> Vec<u64> {
+    fn in_flight_numbers(requests: &Requests) -> Vec<u64> {
         requests.in_flight().map(|(number, _)| number).collect()
     }
 
@@ -155,11 +159,11 @@ mod tests {
         assert!(!requests.withdraw(first));
         assert!(requests.withdraw(second));
         assert!(!requests.withdraw(second));
-        assert_eq!(numbers(&requests), [1]);
+        assert_eq!(in_flight_numbers(&requests), [1]);
     }
 
     #[test]
-    fn withdrawn_requests_leave_no_gap_in_the_numbers() {
+    fn withdrawal_leaves_no_gap_in_sequence_numbers() {
         let mut requests = Requests::default();
         for msg in 0..4 {
             let (ticket, _) = requests.hold("a".into(), msg.into());
@@ -168,30 +172,30 @@ mod tests {
             }
         }
         requests.release();
-        assert_eq!(numbers(&requests), [1, 2]);
+        assert_eq!(in_flight_numbers(&requests), [1, 2]);
     }
 
     #[test]
     fn request_is_sent_once_to_each_leader() {
         let mut requests = Requests::default();
-        let (_, mut offset) = requests.hold("a".into(), 1.into());
+        let (_, mut offset_receiver) = requests.hold("a".into(), 1.into());
         requests.hold("a".into(), 2.into());
         requests.release();
-        let unsent = |requests: &mut Requests| {
-            let forwarded = requests.take_unsent()?;
-            Some((forwarded.first, forwarded.requests.len()))
+        let take_unsent_range = |requests: &mut Requests| {
+            let forwarded_requests = requests.take_unsent()?;
+            Some((forwarded_requests.first, forwarded_requests.requests.len()))
         };
-        assert_eq!(unsent(&mut requests), Some((1, 2)));
-        assert_eq!(unsent(&mut requests), None);
+        assert_eq!(take_unsent_range(&mut requests), Some((1, 2)));
+        assert_eq!(take_unsent_range(&mut requests), None);
         requests.resolve(1, 0);
-        assert_eq!(offset.try_recv(), Ok(0));
+        assert_eq!(offset_receiver.try_recv(), Ok(0));
         requests.rewind();
-        assert_eq!(unsent(&mut requests), Some((2, 1)));
+        assert_eq!(take_unsent_range(&mut requests), Some((2, 1)));
     }
 
     #[test]
     #[should_panic(expected = "committed in order")]
-    fn offset_of_another_request_is_rejected() {
+    fn out_of_order_commit_panics() {
         let mut requests = Requests::default();
         requests.hold("a".into(), 1.into());
         requests.hold("a".into(), 2.into());

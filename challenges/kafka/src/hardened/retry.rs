@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Delay of the first retry. It exceeds the time for which an acknowledgement may be delayed by batching.
+/// The delay before the first retry. It is longer than the maximum batching delay of an acknowledgement.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// Longest delay between two retries, in excess of round trips.
+/// The cap on the backoff. Two round trips are added on top of it.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A retransmission timer with exponential backoff. Each stream of acknowledgements has its own,
@@ -15,39 +15,38 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RetryTimer {
     fires_at: Option<Instant>,
-    failures: u32,
+    timeout_count: u32,
 }
 
 impl RetryTimer {
-    /// Starts or stops the timer. It runs while anything is unacknowledged (`outstanding`), and an
-    /// acknowledgement (`progress`) resets the backoff.
+    /// Starts or stops the timer. The timer runs while `has_unacked` is true, and `made_progress` resets the backoff.
     pub fn update(
         &mut self,
-        outstanding: bool,
-        progress: bool,
+        has_unacked: bool,
+        made_progress: bool,
         round_trip: Duration,
         now: Instant,
     ) {
-        if progress || !outstanding {
+        if made_progress || !has_unacked {
             *self = Self::default();
         }
-        if outstanding && self.fires_at.is_none() {
-            let doubled = FIRST_RETRY_DELAY * 2_u32.pow(self.failures.min(8));
-            self.fires_at = Some(now + doubled.min(MAX_RETRY_DELAY) + 2 * round_trip);
+        if has_unacked && self.fires_at.is_none() {
+            let backoff = FIRST_RETRY_DELAY * 2_u32.pow(self.timeout_count.min(8));
+            self.fires_at = Some(now + backoff.min(MAX_RETRY_DELAY) + 2 * round_trip);
         }
     }
 
     /// Returns true once each time the timer fires.
     pub fn take_fired(&mut self, now: Instant) -> bool {
-        let fired = self.fires_at.is_some_and(|at| at <= now);
-        if fired {
+        let has_fired = self.fires_at.is_some_and(|deadline| deadline <= now);
+        if has_fired {
             self.fires_at = None;
-            self.failures += 1;
+            self.timeout_count += 1;
         }
-        fired
+        has_fired
     }
 
-    /// Returns when the timer fires, if it runs.
+    /// Returns the timer's deadline, or `None` if the timer is stopped.
     pub fn fires_at(&self) -> Option<Instant> {
         self.fires_at
     }
@@ -63,12 +62,12 @@ mod tests {
         let mut delays = Vec::new();
         for _ in 0..4 {
             timer.update(true, false, Duration::ZERO, now);
-            let at = timer.fires_at().expect("something is outstanding");
+            let deadline = timer.fires_at().expect("something is outstanding");
             assert!(!timer.take_fired(now));
-            assert!(timer.take_fired(at));
-            assert!(!timer.take_fired(at));
-            delays.push((at - now).as_millis());
-            now = at;
+            assert!(timer.take_fired(deadline));
+            assert!(!timer.take_fired(deadline));
+            delays.push((deadline - now).as_millis());
+            now = deadline;
         }
         assert_eq!(delays, [250, 500, 1000, 1000]);
         timer.update(true, true, Duration::ZERO, now);

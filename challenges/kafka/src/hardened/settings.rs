@@ -5,9 +5,9 @@ use std::time::Duration;
 /// The replication factor and the batching delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// Number of nodes that store a message before it is acknowledged; at least 1. All other nodes
-    /// replicate it later, for their readers. With one replica a message is acknowledged as soon as its
-    /// leader has it, and is lost if that node is killed.
+    /// Number of nodes that store a message before it is acknowledged; at least 1. The remaining nodes receive it
+    /// asynchronously, so that they can serve polls. With one replica a message is acknowledged as soon as its leader
+    /// has it, and is lost if that node is killed.
     pub replicas: usize,
     /// The total time that a send may be delayed for batching, on the way to the leader and back.
     pub budget: Duration,
@@ -23,7 +23,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Returns the same settings with no more replicas than there are nodes.
+    /// Returns these settings with `replicas` capped at the number of nodes.
     pub(crate) fn for_nodes(self, nodes: usize) -> Self {
         Self {
             replicas: self.replicas.min(nodes),
@@ -31,7 +31,8 @@ impl Settings {
         }
     }
 
-    /// Returns the number of nodes that must be in sync for a commit: two, so that one may fail.
+    /// Returns the minimum number of in-sync replicas for a commit. It is two, so that one may fail, unless `replicas`
+    /// is 1.
     pub(crate) fn quorum(&self) -> usize {
         self.replicas.min(2)
     }

@@ -1,8 +1,8 @@
 //! The single message type between brokers, which carries all pending data.
 //!
 //! A message may be lost, duplicated or reordered. Entries and requests are numbered, acknowledgements are cumulative,
-//! and committed offsets are merged by maximum. Each part describes only the state at the time it was sent, and the
-//! receiver assumes nothing more.
+//! and committed offsets are merged by maximum. A message describes the sender's state at the time of sending, and the
+//! receiver never assumes that this state is still current.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -21,16 +21,15 @@ pub type ByShard<T> = Vec<(usize, T)>;
 pub struct Batch {
     /// The sender's incarnation.
     pub incarnation: u64,
-    /// The receiver's incarnation, as far as the sender knows it; 0 if it does not. A message for
-    /// an earlier incarnation is ignored.
+    /// The receiver's incarnation, or 0 if the sender does not know it. A message for an earlier incarnation is
+    /// ignored.
     pub to_incarnation: u64,
-    /// The number of this message, if it requests an acknowledgement. Messages that only acknowledge
-    /// have none.
+    /// The number of this message, if it requests an acknowledgement. Pure acknowledgements are not numbered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub number: Option<u64>,
-    /// The highest number received from the receiver.
+    /// A cumulative acknowledgement: the highest message number that the sender has received on this link.
     pub received: u64,
-    /// The microseconds within which the reply is needed, if a client is waiting for it.
+    /// If a client is waiting for the reply, the time left for that reply in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reply_within_us: Option<u64>,
     /// Leadership records that the receiver may not know.
@@ -38,13 +37,13 @@ pub struct Batch {
     pub leaderships: ByShard<Leadership>,
     /// Entries of shards that the sender leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub appended: ByShard<Appended>,
+    pub appended: ByShard<AppendEntries>,
     /// Acknowledgements for shards that the receiver leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub acks: ByShard<Ack>,
     /// Requests for shards that the receiver leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub forwarded: ByShard<Forwarded>,
+    pub forwarded: ByShard<ForwardedRequests>,
     /// Consumers' committed offsets, by key.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub offsets: BTreeMap<Rc<str>, u64>,
@@ -56,15 +55,18 @@ pub struct Batch {
 impl Batch {
     /// Returns a short label for the most important part of the message.
     pub fn describe(&self) -> String {
-        let mut appended = self.appended.iter().map(|(_, appended)| appended);
-        if let Some(new) = appended.find(|appended| !appended.entries.is_empty()) {
-            return match new.entries.len() {
-                1 => format!("entry {}", new.until()),
-                _ => format!("entries {}–{}", new.from + 1, new.until()),
+        let mut appends = self.appended.iter().map(|(_, append)| append);
+        if let Some(append) = appends.find(|append| !append.entries.is_empty()) {
+            return match append.entries.len() {
+                1 => format!("entry {}", append.end_position()),
+                _ => format!("entries {}–{}", append.from + 1, append.end_position()),
             };
         }
-        let requests = self.forwarded.iter().map(|(_, it)| it.requests.len());
-        match (requests.sum(), self.acks.first()) {
+        let request_counts = self
+            .forwarded
+            .iter()
+            .map(|(_, forwarded)| forwarded.requests.len());
+        match (request_counts.sum(), self.acks.first()) {
             (0_usize, Some((_, ack))) => format!("copied {}", ack.position),
             (0, None) if !self.leaderships.is_empty() => "leaders".to_owned(),
             (0, None) if !self.offsets.is_empty() => "offsets".to_owned(),
@@ -75,56 +77,57 @@ impl Batch {
     }
 }
 
-/// A leader's message to a follower.
+/// Journal entries and the commit count, sent from a leader to a follower.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Appended {
-    /// The version of the leadership record under which this was sent.
+pub struct AppendEntries {
+    /// The version of the leader's leadership record at the time of sending.
     pub version: u64,
     /// The epoch of that record.
     pub epoch: u64,
     /// Length of the leader's journal at the beginning of the epoch.
     pub base: usize,
-    /// The position of the first of the entries.
+    /// The journal position of the first entry in `entries`.
     pub from: usize,
     /// Consecutive entries of the leader's journal.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entries: Vec<Entry>,
-    /// Number of entries that were committed.
+    /// The number of committed entries in the leader's journal.
     pub committed: usize,
-    /// Whether a member was joining the in-sync replicas, so that nothing could be committed without it.
+    /// Whether a member was joining the in-sync replicas, in which case every commit also needs that member's
+    /// acknowledgement.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joining: bool,
 }
 
-impl Appended {
-    /// Returns the position after the last of the entries. The leader's journal was at least this
-    /// long when the message was sent.
-    pub fn until(&self) -> usize {
+impl AppendEntries {
+    /// Returns the journal position just past the last entry. The leader's journal was at least this long when the
+    /// message was sent.
+    pub fn end_position(&self) -> usize {
         self.from + self.entries.len()
     }
 }
 
-/// A follower's message to its leader.
+/// A follower's acknowledgement to its leader.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Ack {
     /// The version of the leadership record that the follower knows.
     pub version: u64,
     /// The epoch of the acknowledged journal.
     pub epoch: u64,
-    /// Number of entries of the leader's journal that the follower has.
+    /// The number of the leader's entries that the follower has replicated.
     pub position: usize,
     /// Number of entries that the follower knows are committed.
     pub committed: usize,
-    /// Whether the leader must send again from `position` on.
+    /// Whether the leader must resend its entries, starting at `position`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub resend: bool,
 }
 
 /// Client requests that a node forwards to the shard's leader.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Forwarded {
-    /// The number of the first request; the others have the numbers after it.
+pub struct ForwardedRequests {
+    /// The sequence number of the first request. The remaining requests are numbered consecutively.
     pub first: u64,
-    /// Keys and messages.
+    /// The key and the message of each request.
     pub requests: Vec<(Rc<str>, Value)>,
 }

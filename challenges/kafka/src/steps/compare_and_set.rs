@@ -1,6 +1,6 @@
 //! Step 3: append with compare-and-set, so that every message gets its own offset.
 //!
-//! A send costs at least four messages, and a poll two for each log.
+//! A send costs at least four messages, and a poll costs two messages per log.
 
 use glomers::prelude::*;
 

@@ -43,12 +43,12 @@ impl Step for Copies {
 }
 
 impl Copies {
-    /// Asks all other nodes for their logs, once after the start of this node.
+    /// Fetches the logs from all other nodes. Only the first call after startup does any work.
     async fn recover(&self, logs: &Logs, cx: &Context) {
         let recover = async || {
             for node in cx.peers() {
-                let ask = async || cx.call::<LogsOk>(node, &Request::Logs).await;
-                if let Ok(reply) = cx.retry(Backoff::default(), ask).await {
+                let fetch_logs = async || cx.call::<LogsOk>(node, &Request::Logs).await;
+                if let Ok(reply) = cx.retry(Backoff::default(), fetch_logs).await {
                     for (key, log) in reply.logs {
                         logs.replicate(&key, 0, log);
                     }
@@ -59,7 +59,7 @@ impl Copies {
     }
 }
 
-/// Retries until a replica has a message and all messages before it.
+/// Replicates `msg` to `node`, along with any earlier messages that `node` is missing. Retries on failure.
 async fn replicate(node: &NodeId, key: &Key, msg: &Value, logs: &Logs, cx: &Context) -> Result<()> {
     let offset = logs.length(key);
     let mut from = offset;

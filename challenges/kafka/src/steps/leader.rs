@@ -19,26 +19,26 @@ impl Step for Leader {
         if **leader == *cx.id() {
             return Ok(logs.append(&key, msg));
         }
-        let sent: Sent = cx.call(leader, &Request::Send { key, msg }).await?;
-        Ok(sent.offset)
+        let reply: SendOk = cx.call(leader, &Request::Send { key, msg }).await?;
+        Ok(reply.offset)
     }
 
     async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found> {
-        let mut by_leader: BTreeMap<&NodeId, Offsets> = BTreeMap::new();
+        let mut offsets_by_leader: BTreeMap<&NodeId, Offsets> = BTreeMap::new();
         for (key, from) in offsets {
-            let offsets = by_leader.entry(leader(&key, cx)).or_default();
+            let offsets = offsets_by_leader.entry(leader(&key, cx)).or_default();
             offsets.insert(key, from);
         }
-        let mut found = Found::new();
-        for (leader, offsets) in by_leader {
+        let mut messages = Found::new();
+        for (leader, offsets) in offsets_by_leader {
             if **leader == *cx.id() {
-                found.extend(logs.read(&offsets));
+                messages.extend(logs.read(&offsets));
             } else {
-                let polled: Polled = cx.call(leader, &Request::Poll { offsets }).await?;
-                found.extend(polled.msgs);
+                let reply: PollOk = cx.call(leader, &Request::Poll { offsets }).await?;
+                messages.extend(reply.msgs);
             }
         }
-        Ok(found)
+        Ok(messages)
     }
 }
 
@@ -50,12 +50,12 @@ pub(super) fn leader<'a>(key: &str, cx: &'a Context) -> &'a NodeId {
 
 /// The leader's reply to a send.
 #[derive(Deserialize)]
-struct Sent {
+struct SendOk {
     offset: u64,
 }
 
 /// The leader's reply to a poll.
 #[derive(Deserialize)]
-struct Polled {
+struct PollOk {
     msgs: Found,
 }

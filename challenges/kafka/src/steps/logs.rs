@@ -1,4 +1,4 @@
-//! The logs that a node has in its memory.
+//! A node's in-memory logs.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ pub type Key = Rc<str>;
 /// An offset for each key.
 pub type Offsets = BTreeMap<Key, u64>;
 
-/// Messages with their offsets, by key.
+/// The result of a poll: for each key, a list of `(offset, message)` pairs.
 pub type Found = BTreeMap<Key, Vec<(u64, Value)>>;
 
 /// All logs of a node by key. The position of a message in its log is its offset.
@@ -28,57 +28,59 @@ impl Logs {
         log.len() as u64 - 1
     }
 
-    /// Returns the messages of these logs from these offsets on.
+    /// Returns the messages of each requested log, starting at the given offset.
     pub fn read(&self, offsets: &Offsets) -> Found {
         let logs = self.0.borrow();
-        let found = offsets.iter().filter_map(|(key, from)| {
+        let messages = offsets.iter().filter_map(|(key, from)| {
             let log = logs.get(key)?;
-            Some((key.clone(), after(log, *from)))
+            Some((key.clone(), messages_from(log, *from)))
         });
-        found.collect()
+        messages.collect()
     }
 
-    /// Returns the number of messages of a log.
+    /// Returns the number of messages in a log.
     pub fn length(&self, key: &Key) -> u64 {
         self.0.borrow().get(key).map_or(0, Vec::len) as u64
     }
 
-    /// Returns the messages of a log from an offset on, without their offsets.
+    /// Returns the messages of a log starting at offset `from`, without their offsets.
     pub(crate) fn tail(&self, key: &Key, from: u64) -> Vec<Value> {
         let logs = self.0.borrow();
         let log = logs.get(key).into_iter().flatten();
         log.skip(from as usize).cloned().collect()
     }
 
-    /// Adds consecutive messages of another node's log to this replica, starting at offset `from`.
-    /// Messages that it already has are skipped, and nothing is added if that would leave a gap.
+    /// Adds consecutive messages of another node's log to this replica, starting at offset `from`. Skips messages that
+    /// are already stored. Adds nothing if `from` is past the end of the log, because that would leave a gap.
     pub(crate) fn replicate(&self, key: &Key, from: u64, msgs: Vec<Value>) {
         let mut logs = self.0.borrow_mut();
         let log = logs.entry(key.clone()).or_default();
-        if let Some(known) = log.len().checked_sub(from as usize) {
-            log.extend(msgs.into_iter().skip(known));
+        if let Some(duplicate_count) = log.len().checked_sub(from as usize) {
+            log.extend(msgs.into_iter().skip(duplicate_count));
         }
     }
 
     /// Returns all logs.
-    pub(crate) fn all(&self) -> BTreeMap<Key, Vec<Value>> {
+    pub(crate) fn snapshot(&self) -> BTreeMap<Key, Vec<Value>> {
         self.0.borrow().clone()
     }
 
     /// Reports this node's logs to Eddy's live view and player.
     pub(crate) fn show(&self, cx: &Context) {
-        cx.show(|| State { logs: self.all() });
+        cx.show(|| DisplayState {
+            logs: self.snapshot(),
+        });
     }
 }
 
-/// Returns the messages of a log from an offset on.
-pub(crate) fn after(log: &[Value], from: u64) -> Vec<(u64, Value)> {
+/// Returns the `(offset, message)` pairs of a log, starting at offset `from`.
+pub(crate) fn messages_from(log: &[Value], from: u64) -> Vec<(u64, Value)> {
     let log = (0..).zip(log.iter().cloned());
     log.skip(from as usize).collect()
 }
 
 #[derive(Serialize)]
-struct State {
+struct DisplayState {
     logs: BTreeMap<Key, Vec<Value>>,
 }
 

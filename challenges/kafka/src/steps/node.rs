@@ -1,4 +1,4 @@
-//! The node that the steps share. It replies to clients, and keeps their committed offsets.
+//! The node that all steps of the lesson share. It replies to clients and stores their committed offsets.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -13,10 +13,10 @@ use crate::steps::logs::{Found, Key, Logs, Offsets};
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// Appends a message to a log, and returns its offset. `logs` is this node's memory.
+    /// Appends a message to a log, and returns its offset. `logs` holds this node's in-memory logs.
     async fn send(&self, key: Key, msg: Value, logs: &Logs, cx: &Context) -> Result<u64>;
 
-    /// Returns the messages from these offsets on.
+    /// Returns the messages of each requested log, starting at the given offset.
     async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found>;
 }
 
@@ -82,7 +82,7 @@ pub struct StepNode<S> {
 }
 
 impl<S: Step> StepNode<S> {
-    /// Creates a node without messages.
+    /// Creates a node with empty logs.
     pub fn new(step: S) -> Self {
         Self {
             step,
@@ -94,12 +94,12 @@ impl<S: Step> StepNode<S> {
     fn commit(&self, offsets: Offsets) {
         let mut committed = self.committed.borrow_mut();
         for (key, offset) in offsets {
-            let known = committed.entry(key).or_default();
-            *known = offset.max(*known);
+            let highest_offset = committed.entry(key).or_default();
+            *highest_offset = offset.max(*highest_offset);
         }
     }
 
-    fn committed(&self, keys: Vec<Key>) -> Offsets {
+    fn committed_offsets(&self, keys: Vec<Key>) -> Offsets {
         let committed = self.committed.borrow();
         keys.into_iter()
             .filter_map(|key| committed.get(&key).map(|offset| (key, *offset)))
@@ -120,7 +120,7 @@ impl<S: Step> Node for StepNode<S> {
             Request::Poll { offsets } => {
                 let mut msgs = step.poll(offsets, logs, cx).await?;
                 // Omit empty lists, because Maelstrom's checker crashes if a key appears only with empty lists.
-                msgs.retain(|_, found| !found.is_empty());
+                msgs.retain(|_, messages| !messages.is_empty());
                 Reply::PollOk { msgs }
             }
             Request::CommitOffsets { offsets } => {
@@ -128,7 +128,7 @@ impl<S: Step> Node for StepNode<S> {
                 Reply::CommitOffsetsOk
             }
             Request::ListCommittedOffsets { keys } => Reply::ListCommittedOffsetsOk {
-                offsets: self.committed(keys),
+                offsets: self.committed_offsets(keys),
             },
             Request::Copy { key, from, msgs } => {
                 logs.replicate(&key, from, msgs);
@@ -136,7 +136,9 @@ impl<S: Step> Node for StepNode<S> {
                     length: logs.length(&key),
                 }
             }
-            Request::Logs => Reply::LogsOk { logs: logs.all() },
+            Request::Logs => Reply::LogsOk {
+                logs: logs.snapshot(),
+            },
         };
         logs.show(cx);
         Ok(reply)

@@ -5,7 +5,7 @@
 
 use glomers::prelude::*;
 
-use crate::steps::logs::{Found, Key, Logs, Offsets, after};
+use crate::steps::logs::{Found, Key, Logs, Offsets, messages_from};
 use crate::steps::node::Step;
 
 /// Reads a log from lin-kv, and writes it back with one more message.
@@ -20,11 +20,11 @@ impl Step for ReadWrite {
     }
 
     async fn poll(&self, offsets: Offsets, _logs: &Logs, cx: &Context) -> Result<Found> {
-        let mut found = Found::new();
+        let mut messages = Found::new();
         for (key, from) in offsets {
             let log: Option<Vec<Value>> = cx.lin_kv().read(&key).await?;
-            found.insert(key, after(&log.unwrap_or_default(), from));
+            messages.insert(key, messages_from(&log.unwrap_or_default(), from));
         }
-        Ok(found)
+        Ok(messages)
     }
 }

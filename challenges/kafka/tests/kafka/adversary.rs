@@ -1,4 +1,5 @@
-//! Runs the solutions and the steps of the lesson against the adversary.
+//! Runs the solutions and the lesson's steps against the adversary, a nemesis that watches the traffic and attacks the
+//! node in charge.
 
 use eddy_bench::check::log::ErrorType;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
@@ -9,8 +10,8 @@ use kafka::Variant;
 use crate::analysis;
 use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
 
-/// Returns a swarm with a low request rate, which keeps the runs cheap. The adversary does not kill nodes, because they
-/// do not persist their state.
+/// Returns a swarm (a generator of random test configurations) with a low request rate, which keeps the runs cheap. The
+/// adversary does not kill nodes, because they do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm().rate(20.0..=60.0)
 }
@@ -39,7 +40,7 @@ fn assert_step_survives(step: Variant, traffic: Traffic) {
 }
 
 #[test]
-fn in_sync_loses_no_message_despite_one_kill() {
+fn in_sync_strategy_survives_adversary_and_one_kill() {
     assert_survives_unless_vacuous(
         swarm(),
         Traffic::BetweenNodes,
@@ -49,28 +50,28 @@ fn in_sync_loses_no_message_despite_one_kill() {
 }
 
 #[test]
-fn simple_loses_no_message() {
+fn simple_strategy_survives_adversary() {
     assert_step_survives(Variant::Simple, Traffic::BetweenNodes);
 }
 
 #[test]
-fn copies_lose_no_message() {
+fn copies_strategy_survives_adversary() {
     assert_step_survives(Variant::Copies, Traffic::BetweenNodes);
 }
 
 #[test]
-fn leader_loses_no_message() {
+fn leader_strategy_survives_adversary() {
     assert_step_survives(Variant::Leader, Traffic::BetweenNodes);
 }
 
 #[test]
-fn compare_and_set_loses_no_message() {
+fn compare_and_set_strategy_survives_adversary() {
     assert_step_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
 }
 
-/// The adversary also kills nodes in this test, because no step has a bug that needs a partition to appear.
+/// This test lets the adversary kill nodes, because partitions alone expose no bug in any of the steps.
 #[test]
-fn lost_log_of_a_killed_leader_is_found() {
+fn adversary_finds_data_loss_in_leader_strategy() {
     assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |config| {
         let run = run_step(config, Variant::Leader);
         has_anomaly(&run) && !is_vacuous(&run)

@@ -19,8 +19,8 @@ use super::{
     one_replica,
 };
 
-/// Runs for 20 s, the last 6 of them without faults, and asserts that the run is valid and that all
-/// requests of the last 3 s succeed.
+/// Runs for 20 s, with no faults in the last 6 s. Asserts that the run is valid and that all requests in the last 3 s
+/// succeed.
 fn run_and_check(nodes: usize, rate: f64, simulation: Simulation) -> Run {
     run_and_check_for(secs(20), nodes, rate, simulation)
 }
@@ -34,20 +34,20 @@ fn run_and_check_for(time_limit: Duration, nodes: usize, rate: f64, simulation: 
     if run.pauses() == 0 {
         assert_refusals_are_prompt(&run);
     }
-    let all: Vec<_> = (0..nodes).collect();
-    assert_all_ok(&run, nodes, &all, time_limit - secs(3), time_limit);
+    let all_nodes: Vec<_> = (0..nodes).collect();
+    assert_all_ok(&run, nodes, &all_nodes, time_limit - secs(3), time_limit);
     run
 }
 
-/// Kills three nodes, each after the one before has recovered.
-fn one_kill_at_a_time(simulation: Simulation) -> Simulation {
+/// Adds three kills. Each kill happens after the previously killed node has recovered.
+fn with_sequential_kills(simulation: Simulation) -> Simulation {
     let kill = |from, to| Kill::one().between(secs(from), secs(to));
     let kills: [Schedule; 3] = [kill(2, 3), kill(6, 9), kill(12, 13)];
     kills.into_iter().fold(simulation, Simulation::nemesis)
 }
 
 #[test]
-fn partition_of_two_nodes_causes_no_loss_or_duplicates() {
+fn two_node_partition_causes_no_loss_or_duplicates() {
     for_each_seed(|seed| {
         let simulation = cluster(seed, 2).nemesis(Partition::halves().every(secs(3)));
         let run = run_and_check(2, 300.0, simulation);
@@ -74,7 +74,7 @@ fn send_without_a_reachable_leader_is_refused_within_a_second() {
 }
 
 #[test]
-fn partition_of_three_or_five_nodes_causes_no_loss_or_duplicates() {
+fn partitions_in_larger_clusters_cause_no_loss_or_duplicates() {
     for nodes in [3, 5] {
         for_each_seed(|seed| {
             let partition = Partition::of([PartitionKind::One, PartitionKind::MajoritiesRing]);
@@ -96,14 +96,14 @@ fn one_way_partition_causes_no_loss_or_duplicates() {
 
 /// Three seconds after the leader is cut off, all requests to the other nodes succeed again.
 #[test]
-fn majority_replaces_a_leader_that_is_cut_off() {
+fn majority_replaces_an_isolated_leader() {
     for_each_seed(|seed| {
-        let isolated = (seed.0 % 3) as usize;
-        let others: Vec<_> = (0..3).filter(|node| *node != isolated).collect();
-        let cut_from = others.clone();
-        let simulation = cluster(seed, 3).script(async move |world| {
+        let isolated_node = (seed.0 % 3) as usize;
+        let others: Vec<_> = (0..3).filter(|node| *node != isolated_node).collect();
+        let other_nodes = others.clone();
+        let simulation = cluster(seed, 3).script(async move |controls| {
             sleep(secs(3)).await;
-            let cut = world.cut(&[isolated], &cut_from);
+            let cut = controls.cut(&[isolated_node], &other_nodes);
             sleep(secs(9)).await;
             drop(cut);
         });
@@ -116,9 +116,9 @@ fn majority_replaces_a_leader_that_is_cut_off() {
 #[test]
 fn majority_replaces_a_killed_leader() {
     for_each_seed(|seed| {
-        let dead = (seed.0 % 3) as usize;
-        let others: Vec<_> = (0..3).filter(|node| *node != dead).collect();
-        let kill = Kill::of(Target::Node(dead)).between(secs(3), secs(12));
+        let killed_node = (seed.0 % 3) as usize;
+        let others: Vec<_> = (0..3).filter(|node| *node != killed_node).collect();
+        let kill = Kill::of(Target::Node(killed_node)).between(secs(3), secs(12));
         let run = run_and_check(3, 300.0, cluster(seed, 3).nemesis(kill));
         assert_eq!(run.kills(), 1);
         assert_all_ok(&run, 3, &others, secs(6), secs(12));
@@ -129,15 +129,15 @@ fn majority_replaces_a_killed_leader() {
 fn acknowledged_messages_survive_a_leader_crash() {
     for nodes in [2, 3, 5] {
         for_each_seed(|seed| {
-            let run = run_and_check(nodes, 300.0, one_kill_at_a_time(cluster(seed, nodes)));
+            let run = run_and_check(nodes, 300.0, with_sequential_kills(cluster(seed, nodes)));
             assert_eq!(run.kills(), 3);
         });
     }
 }
 
-/// A resumed node does not know that others have replaced it.
+/// A node that resumes after a pause does not know that it has been replaced.
 #[test]
-fn paused_node_does_no_harm_after_resuming() {
+fn pauses_cause_no_loss_or_duplicates() {
     for nodes in [2, 3] {
         for_each_seed(|seed| {
             let simulation = cluster(seed, nodes).nemesis(Pause::one().every(secs(2)));
@@ -166,12 +166,12 @@ fn lost_duplicated_and_reordered_messages_are_tolerated() {
 #[test]
 fn leader_crash_during_takeover_loses_no_acks() {
     for_each_seed(|seed| {
-        let at = secs(5) + ms(50) * (seed.0 % 10) as u32;
-        let silent = |node, from, to| Pause::of(Target::Node(node)).between(from, to);
+        let kill_at = secs(5) + ms(50) * (seed.0 % 10) as u32;
+        let pause = |node, from, to| Pause::of(Target::Node(node)).between(from, to);
         let simulation = cluster(seed, 3)
-            .nemesis(silent(2, secs(2), secs(4)))
-            .nemesis(silent(0, secs(4), secs(8)))
-            .nemesis(Kill::of(Target::Node(1)).between(at, at + secs(1)));
+            .nemesis(pause(2, secs(2), secs(4)))
+            .nemesis(pause(0, secs(4), secs(8)))
+            .nemesis(Kill::of(Target::Node(1)).between(kill_at, kill_at + secs(1)));
         let run = run_and_check(3, 300.0, simulation);
         assert!(run.kills() == 1 && run.pauses() == 2);
     });
@@ -183,15 +183,14 @@ const WAVE_PERIOD: Duration = secs(10);
 /// The part of each wave in which faults happen. The remainder lets a killed node catch up.
 const FAULT_PERIOD: Duration = secs(6);
 
-/// Three waves of faults. In each, one node is killed, and others are cut off and paused, at random
-/// times and in any order.
+/// Adds three waves of faults. Each wave has one kill, two partitions and one pause, all at random times.
 fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     let mut rng = seed.stream("waves");
     (0..3).fold(simulation, |simulation, wave| {
         let mut at_random_times = |fault: fn(Duration, Duration) -> Schedule| {
             let mut time = || WAVE_PERIOD * wave + FAULT_PERIOD.mul_f64(rng.random());
-            let (one, other) = (time(), time());
-            fault(one.min(other), one.max(other) + ms(300))
+            let (first, second) = (time(), time());
+            fault(first.min(second), first.max(second) + ms(300))
         };
         let kill = at_random_times(|from, to| Kill::one().between(from, to));
         let cut = at_random_times(|from, to| Partition::any().between(from, to));
@@ -203,10 +202,10 @@ fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     })
 }
 
-/// Checks the promise of DESIGN.md: any one node may be killed under any other faults, and the
-/// next one after four seconds without faults.
+/// Checks the guarantee in DESIGN.md: any one node may be killed, whatever other faults occur. Another node may be
+/// killed after four seconds without faults.
 #[test]
-fn all_faults_at_once_cause_no_loss_or_duplicates() {
+fn combined_faults_cause_no_loss_or_duplicates() {
     for nodes in [3, 5] {
         for_seeds(4, |seed| {
             let simulation = with_fault_waves(seed, cluster(seed, nodes))
@@ -223,10 +222,10 @@ fn all_faults_at_once_cause_no_loss_or_duplicates() {
     }
 }
 
-/// All members in sync are killed at once, which the guarantee in DESIGN.md does not cover, so their messages are lost.
-/// After the restart their shards stay closed, so that no offset is given to another message.
+/// All in-sync replicas are killed at once. The guarantee in DESIGN.md does not cover this case, and messages are lost.
+/// After the restart the shards stay unavailable, so that no offset is reused.
 #[test]
-fn restart_without_data_is_consistent() {
+fn full_cluster_crash_does_not_reuse_offsets() {
     for nodes in [2, 3] {
         for_each_seed(|seed| {
             let simulation = (0..nodes).fold(cluster(seed, nodes), |simulation, node| {
@@ -234,7 +233,7 @@ fn restart_without_data_is_consistent() {
             });
             let run = simulation.run(load(nodes, 300.0));
             assert_eq!(run.kills(), nodes);
-            assert_only_lost(&run);
+            assert_only_loss_errors(&run);
             let is_late_send = |(invocation, _): &(&Operation, _)| {
                 invocation.f == "send" && invocation.time > secs(7)
             };
@@ -245,17 +244,17 @@ fn restart_without_data_is_consistent() {
     }
 }
 
-/// Asserts that messages are lost and nothing else is wrong.
-fn assert_only_lost(run: &Run) {
+/// Asserts that the run has no errors other than lost messages.
+fn assert_only_loss_errors(run: &Run) {
     assert!(run.failure().is_none());
     let errors: Vec<_> = analysis(run).errors().keys().collect();
-    let is_lost = |error: &&ErrorType| {
+    let is_loss_error = |error: &&ErrorType| {
         matches!(
             error,
             ErrorType::LostWrite | ErrorType::Unseen | ErrorType::Unreached
         )
     };
-    assert!(errors.iter().all(is_lost), "{errors:?}");
+    assert!(errors.iter().all(is_loss_error), "{errors:?}");
     assert_refusals_are_prompt(run);
 }
 
@@ -267,26 +266,26 @@ fn single_replica_serves_both_halves_of_a_partition() {
             .nemesis(Partition::halves().between(secs(2), secs(14)));
         let run = run_and_check(2, 300.0, simulation);
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        let within = secs(4)..secs(13);
+        let partition_window = secs(4)..secs(13);
         let sends = super::requests(&run).filter(|(invocation, _)| invocation.f == "send");
         let sends_during_partition =
-            sends.filter(|(invocation, _)| within.contains(&invocation.time));
-        let ok = sends_during_partition
-            .filter(|(_, end)| end.kind == Kind::Ok)
+            sends.filter(|(invocation, _)| partition_window.contains(&invocation.time));
+        let ok_count = sends_during_partition
+            .filter(|(_, completion)| completion.kind == Kind::Ok)
             .count();
-        assert!(ok > 10, "{ok} sends succeeded");
+        assert!(ok_count > 10, "{ok_count} sends succeeded");
     });
 }
 
-/// With one replica, the messages of a killed leader are lost. Its shard stays closed after the
-/// restart, so that no offset is given to another message.
+/// With one replica, the messages of a killed leader are lost. Its shard stays unavailable after the restart, so that
+/// no offset is reused.
 #[test]
-fn single_replica_may_lose_messages_but_reuses_no_offset() {
+fn single_replica_crash_does_not_reuse_offsets() {
     for_each_seed(|seed| {
         let kill = Kill::one().between(secs(5), secs(6));
         let simulation = cluster_with(one_replica(), seed, 3).nemesis(kill);
         let run = simulation.run(load(3, 300.0));
         assert_eq!(run.kills(), 1);
-        assert_only_lost(&run);
+        assert_only_loss_errors(&run);
     });
 }

@@ -36,7 +36,7 @@ fn cluster_with(settings: Settings, seed: Seed, nodes: usize) -> Simulation {
     Simulation::new(seed).nodes(nodes, move |cx: &Context| Kafka::new(cx, settings))
 }
 
-/// Settings with which a message is acknowledged as soon as its leader has it.
+/// Returns settings under which a message is acknowledged as soon as its leader has it.
 fn one_replica() -> Settings {
     Settings {
         replicas: 1,
@@ -44,7 +44,7 @@ fn one_replica() -> Settings {
     }
 }
 
-/// Returns the challenge's load at another rate, with two clients for each node.
+/// Returns the challenge's workload at the given rate, with two clients per node.
 fn load(nodes: usize, rate: f64) -> Load {
     Load::of(workload::Kafka)
         .rate(rate)
@@ -57,8 +57,7 @@ fn analysis(run: &Run) -> &LogAnalysis {
     analysis.expect("the workload is kafka")
 }
 
-/// Returns the invocations and completions of all clients' requests. Crashes of clients are not
-/// requests.
+/// Returns the invocation and completion of every client request. The workload's `crash` operations are excluded.
 fn requests(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
     let pairs = run.history().pairs();
     let pairs = pairs.filter(|(invocation, _)| invocation.is_client() && invocation.f != "crash");
@@ -88,7 +87,7 @@ impl Outcomes {
     }
 }
 
-/// Returns the node of an operation's client.
+/// Returns the index of the node that an operation was sent to.
 fn node_of(operation: &Operation, nodes: usize) -> usize {
     match operation.process {
         Process::Client(process) => process as usize % nodes,
@@ -96,20 +95,20 @@ fn node_of(operation: &Operation, nodes: usize) -> usize {
     }
 }
 
-/// Asserts that all requests to these nodes that began in this span of time succeeded.
+/// Asserts that every request to `target_nodes` invoked in `from..to` succeeded.
 fn assert_all_ok(run: &Run, nodes: usize, target_nodes: &[usize], from: Duration, to: Duration) {
-    let span = from..to;
+    let window = from..to;
     let mut count = 0;
     for (invocation, completion) in requests(run) {
-        if span.contains(&invocation.time) && target_nodes.contains(&node_of(invocation, nodes)) {
+        if window.contains(&invocation.time) && target_nodes.contains(&node_of(invocation, nodes)) {
             assert_eq!(completion.kind, Kind::Ok, "{completion:?}");
             count += 1;
         }
     }
-    assert!(count > 50, "only {count} operations began in {span:?}");
+    assert!(count > 50, "only {count} operations began in {window:?}");
 }
 
-/// Asserts that refused sends were refused within a second.
+/// Asserts that every definite failure of a send was reported within a second.
 fn assert_refusals_are_prompt(run: &Run) {
     for (invocation, completion) in requests(run) {
         if completion.kind == Kind::Fail && completion.f == "send" {

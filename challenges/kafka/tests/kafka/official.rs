@@ -45,9 +45,9 @@ fn two_nodes_meet_message_and_latency_targets() {
     });
 }
 
-/// Challenges 5b and 5c, with acknowledged messages on their leader only.
+/// Challenges 5b and 5c, with messages acknowledged as soon as the leader has them.
 #[test]
-fn single_replica_needs_a_third_of_a_message_per_operation() {
+fn single_replica_meets_lower_message_target() {
     for_each_seed(|seed| {
         let run = cluster_with(one_replica(), seed, 2).run(full_load(2));
         assert_all_requests_succeed(&run);
@@ -92,7 +92,7 @@ fn slow_links_cause_no_refusals() {
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     let run = |settings: Settings| {
         Simulation::new(7)
             .nodes(3, move |cx: &Context| Kafka::new(cx, settings))
@@ -100,7 +100,7 @@ fn same_seed_gives_same_messages() {
             .record_all_messages()
             .run(load(3, 300.0).time_limit(secs(5)))
     };
-    let (one, other) = (run(Settings::default()), run(Settings::default()));
-    assert!(one.journal().events() == other.journal().events());
-    assert!(one.journal().events() != run(one_replica()).journal().events());
+    let (first_run, second_run) = (run(Settings::default()), run(Settings::default()));
+    assert!(first_run.journal().events() == second_run.journal().events());
+    assert!(first_run.journal().events() != run(one_replica()).journal().events());
 }

@@ -1,4 +1,4 @@
-//! Recovery from outages. `DESIGN.md` states the bounds.
+//! Tests recovery from outages. `DESIGN.md` documents the time bounds.
 
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, ms, secs};
@@ -11,13 +11,13 @@ use crate::driven::Driven;
 use crate::outages::{Bounds, assert_recovers};
 
 #[test]
-fn cluster_recovers_from_every_outage_within_the_bounds() {
+fn cluster_recovers_from_outages_within_time_bounds() {
     let bounds = Bounds {
         recovery: secs(3),
         failover: secs(4),
     };
-    for count in [3, 5] {
-        let cluster = |seed| crate::cluster(seed, count);
+    for node_count in [3, 5] {
+        let cluster = |seed| crate::cluster(seed, node_count);
         assert_recovers(&bounds, cluster, || Load::of(workload::Kafka));
     }
 }
@@ -32,18 +32,22 @@ fn sends_succeed_if_round_trips_exceed_the_call_timeout() {
 }
 
 #[test]
-fn message_that_is_too_deep_for_a_batch_is_rejected() {
+fn deeply_nested_message_is_rejected() {
     for variant in [Variant::Simple, Variant::InSync] {
-        let make = move |cx: &Context| variant.node(cx);
-        let mut node = Driven::start("n0", &["n0"], make).expect("the node starts");
-        for (levels, code) in [(100, None), (101, Some(12)), (125, Some(12))] {
-            let msg = (0..levels).fold(json!(0), |inner, _| json!([inner]));
+        let make_node = move |cx: &Context| variant.node(cx);
+        let mut node = Driven::start("n0", &["n0"], make_node).expect("the node starts");
+        for (depth, expected_code) in [(100, None), (101, Some(12)), (125, Some(12))] {
+            let msg = (0..depth).fold(json!(0), |inner, _| json!([inner]));
             node.send(
                 "c1",
                 json!({"type": "send", "msg_id": 1, "key": "a", "msg": msg}),
             );
             let reply = node.next_body().expect("the node replies");
-            assert_eq!(reply["code"].as_u64(), code, "{variant:?}, {levels} levels");
+            assert_eq!(
+                reply["code"].as_u64(),
+                expected_code,
+                "{variant:?}, {depth} levels"
+            );
         }
     }
 }

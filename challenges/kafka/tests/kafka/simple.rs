@@ -1,4 +1,4 @@
-//! The one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+//! Tests of the one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
 
 use eddy_bench::history::Kind;
 use eddy_bench::net::{EventKind, Latency};
@@ -17,7 +17,7 @@ fn node(cx: &Context) -> AnyNode {
 }
 
 #[test]
-fn challenge_5c_takes_at_most_0_7_messages_per_operation() {
+fn challenge_5c_meets_message_target() {
     for_seeds(1, |seed| {
         let run = Simulation::new(seed)
             .nodes(2, node)
@@ -40,11 +40,11 @@ fn offsets_committed_during_a_partition_reach_every_node() {
         {"at": 7, "do": "request", "node": "n1", "body": {"type": "list_committed_offsets", "keys": ["a", "b", "c"]}}
         {"at": 7, "do": "request", "node": "n2", "body": {"type": "list_committed_offsets", "keys": ["a", "b", "c"]}}
     "#;
-    let names = ["n0", "n1", "n2"].map(str::to_owned);
+    let node_names = ["n0", "n1", "n2"].map(str::to_owned);
     let run = Simulation::new(Seed(1))
         .nodes(3, node)
         .latency(Latency::constant(ms(10)))
-        .commands(Schedule::parse(commands, &names).unwrap())
+        .commands(Schedule::parse(commands, &node_names).unwrap())
         .record_all_messages()
         .run(load(3, 0.0).time_limit(secs(8)));
     let events = run.journal().events().iter();
@@ -59,7 +59,7 @@ fn offsets_committed_during_a_partition_reach_every_node() {
 }
 
 #[test]
-fn random_faults_other_than_crashes_and_duplicates_lose_no_message() {
+fn messages_survive_random_faults_except_kills_and_duplication() {
     let swarm = Swarm::of(workload::Kafka)
         .nodes(2..=5)
         .rate(50.0..=200.0)

@@ -1,4 +1,4 @@
-//! The steps of the lesson: what each achieves, and how it fails.
+//! Tests that each step of the lesson succeeds and fails as the lesson describes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,14 +34,14 @@ fn errors(run: &Run) -> BTreeSet<ErrorType> {
 }
 
 #[test]
-fn memory_serves_one_node() {
+fn memory_strategy_is_valid_on_one_node() {
     let run = run_without_faults(Seed(1), 1, Variant::Memory);
     run.assert_valid();
     assert_eq!(run.messages_per_op(), 0.0);
 }
 
 #[test]
-fn memory_and_read_write_reuse_offsets_on_two_nodes() {
+fn first_two_steps_reuse_offsets_on_two_nodes() {
     for_seeds(1, |seed| {
         for step in [Variant::Memory, Variant::ReadWrite] {
             let errors = errors(&run_without_faults(seed, 2, step));
@@ -54,24 +54,27 @@ fn memory_and_read_write_reuse_offsets_on_two_nodes() {
 }
 
 #[test]
-fn compare_and_set_and_later_steps_are_valid_on_two_nodes() {
+fn later_steps_are_valid_on_two_nodes() {
     let steps = [
         (Variant::CompareAndSet, 20.0),
         (Variant::Leader, 2.0),
         (Variant::Copies, 3.0),
         (Variant::InSync, 0.5),
     ];
-    for (step, messages_max) in steps {
+    for (step, max_messages_per_op) in steps {
         let run = run_without_faults(Seed(1), 2, step);
         run.assert_valid();
-        let messages = run.messages_per_op();
-        assert!(messages < messages_max, "{step:?}: {messages}");
+        let messages_per_op = run.messages_per_op();
+        assert!(
+            messages_per_op < max_messages_per_op,
+            "{step:?}: {messages_per_op}"
+        );
     }
 }
 
 /// Maelstrom's checker crashes if a key appears in polls, but never with a message.
 #[test]
-fn poll_leaves_out_a_key_that_has_no_messages() {
+fn poll_omits_keys_without_messages() {
     let poll = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "poll", "offsets": {"a": 0}}}"#;
     let steps = [
         Variant::Memory,
@@ -98,7 +101,7 @@ fn poll_leaves_out_a_key_that_has_no_messages() {
     }
 }
 
-/// Kills the first of three nodes for a time.
+/// Runs three nodes, and kills the first node for `downtime`.
 fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
     let kill = Kill::of(Target::Node(0)).between(secs(2), secs(2) + downtime);
     let run = cluster(seed, 3, strategy)
@@ -113,15 +116,15 @@ fn sends_acked_during_outage(run: &Run) -> usize {
     let completions = requests(run).map(|(_, completion)| completion);
     let sends =
         completions.filter(|completion| completion.f == "send" && completion.kind == Kind::Ok);
-    let span = ms(3500)..ms(6000);
+    let window = ms(3500)..ms(6000);
     sends
-        .filter(|completion| span.contains(&completion.time))
+        .filter(|completion| window.contains(&completion.time))
         .count()
 }
 
 /// The node restarts almost immediately, so that clients keep using its logs.
 #[test]
-fn leader_loses_the_logs_of_a_killed_node() {
+fn leader_strategy_loses_logs_on_kill() {
     for_seeds(1, |seed| {
         let errors = errors(&run_with_kill(seed, Variant::Leader, ms(100)));
         // Acknowledged messages are gone, or their offsets were reused.
@@ -134,7 +137,7 @@ fn leader_loses_the_logs_of_a_killed_node() {
 }
 
 #[test]
-fn copies_keep_the_logs_of_a_killed_node_but_accept_nothing_meanwhile() {
+fn copies_strategy_keeps_logs_but_blocks_sends_during_outage() {
     for_seeds(1, |seed| {
         run_with_kill(seed, Variant::Copies, ms(100)).assert_valid();
         let run = run_with_kill(seed, Variant::Copies, secs(4));
@@ -144,7 +147,7 @@ fn copies_keep_the_logs_of_a_killed_node_but_accept_nothing_meanwhile() {
 }
 
 #[test]
-fn in_sync_replaces_a_killed_node() {
+fn in_sync_strategy_replaces_a_killed_node() {
     for_seeds(1, |seed| {
         let run = run_with_kill(seed, Variant::InSync, secs(4));
         run.assert_valid();

@@ -1,4 +1,4 @@
-//! Clusters, loads and faults generated from a seed.
+//! Swarm tests, in which the cluster, the load and the faults are all generated from a seed.
 
 use eddy_bench::nemesis::{Fault, Kill};
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
@@ -6,7 +6,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 
-/// Returns a swarm without kills. [`run`] adds a single kill, since two replicas survive only one at a time.
+/// Returns a swarm without kills. [`run`] adds a single kill, because two replicas can tolerate only one crash at a
+/// time.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Kafka)
         .nodes(2..=5)
@@ -19,11 +20,11 @@ pub fn swarm() -> Swarm {
 
 pub fn run(config: &Configuration) -> Run {
     let settings = Settings::default();
-    let at = ms(config.rng().random_range(0..12_000));
+    let kill_at = ms(config.rng().random_range(0..12_000));
     config
         .simulation()
         .nodes(config.nodes, move |cx: &Context| Kafka::new(cx, settings))
-        .nemesis(Kill::one().between(at, at + secs(1)))
+        .nemesis(Kill::one().between(kill_at, kill_at + secs(1)))
         .run(config.load())
 }
 
@@ -37,6 +38,6 @@ fn random_faults_cause_no_loss_or_duplicates() {
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, run);
 }

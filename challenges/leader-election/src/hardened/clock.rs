@@ -1,11 +1,11 @@
-//! A node's monotonic clock, which tests can make drift.
+//! A node's monotonic clock, with an adjustable rate so that tests can simulate drift.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-/// A monotonic clock. Its rate is 1 unless a test makes it run fast or slow: the lease strategy
-/// requires clock rates to differ by at most 1%, and tests use other rates to check that limit.
+/// A monotonic clock. Its rate is 1 unless a test makes it run fast or slow. The lease strategy requires clock rates to
+/// differ by at most 1%, and tests use other rates to check that limit.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,
@@ -13,7 +13,7 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Starts a clock at 0 that counts `rate` seconds per second.
+    /// Creates a clock that starts at zero and advances by `rate` seconds per real second.
     pub fn at_rate(rate: f64) -> Self {
         Self {
             start: Instant::now(),
@@ -26,11 +26,11 @@ impl Clock {
         self.start.elapsed().mul_f64(self.rate)
     }
 
-    /// Sleeps until the clock shows `until`, or for an hour if that is sooner.
-    pub async fn sleep_until(&self, until: Duration) {
-        let until = until.min(self.now() + Duration::from_secs(3600));
-        // Round up, so that the clock has reached `until` when the sleep ends.
-        let real_time = until.div_f64(self.rate) + Duration::from_micros(1);
+    /// Sleeps until this clock reaches `deadline`, or for an hour if that is sooner.
+    pub async fn sleep_until(&self, deadline: Duration) {
+        let deadline = deadline.min(self.now() + Duration::from_secs(3600));
+        // Round up, so that the clock has reached `deadline` when the sleep ends.
+        let real_time = deadline.div_f64(self.rate) + Duration::from_micros(1);
         sleep_until(self.start + real_time).await;
     }
 }

@@ -5,13 +5,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::Term;
 
-/// The wire format of a packet. Without a note, it serializes to the same JSON as the packet.
+/// The wire format of a packet. If `admission` is `None`, the JSON is the same as for the bare packet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     /// The packet.
     #[serde(flatten)]
     pub packet: Packet,
-    /// The note for the receiver's [`Admission`](raft::Admission), if any.
+    /// Piggybacked data for [`Admission`](raft::Admission), the protocol that decides when a node with an empty disk
+    /// may vote.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admission: Option<Note>,
 }
@@ -19,7 +20,7 @@ pub struct Envelope {
 /// A message and its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packet {
-    /// The term: the next one for a pre-vote, otherwise the sender's current one.
+    /// The proposed term in a pre-vote, and the sender's current term in all other messages.
     pub term: Term,
     /// The message.
     pub message: Message,
@@ -29,7 +30,7 @@ pub struct Packet {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    /// Asks whether the receiver would vote for the sender in this term. It does not start the term.
+    /// Asks whether the receiver would vote for the sender in this term. A pre-vote does not start the term.
     PreVote,
     /// The sender would vote for the receiver.
     PreVoteGranted,
@@ -41,12 +42,12 @@ pub enum Message {
     Renew {
         /// The send time, in microseconds on the leader's clock. Only the leader interprets it.
         sent_at_micros: u64,
-        /// Whether the leader waits for [`Renewed`](Self::Renewed).
+        /// Whether the receiver should reply with [`Renewed`](Self::Renewed).
         reply: bool,
     },
-    /// The sender promises not to vote for another node until its promise expires.
+    /// Acknowledges a renewal. The sender will not vote for another node for slightly longer than the lease.
     Renewed {
-        /// `sent_at_micros` of the renewal.
+        /// The send time of the acknowledged renewal, echoed unchanged.
         sent_at_micros: u64,
     },
     /// Rejects a request with a stale term.

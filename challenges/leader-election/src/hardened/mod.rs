@@ -4,8 +4,8 @@
 //! refuses to elect another node before the lease expires. The only assumption is that the rates of monotonic
 //! clocks differ by at most 1% ([`CLOCK_RATE_ERROR`]). Wall clocks are not used.
 //!
-//! [`Elector`] is the algorithm; [`Lease`] drives it on the node runtime, with raft's write-ahead
-//! log for the term and the vote.
+//! [`Elector`] implements the algorithm. [`Lease`] drives it on the node runtime, and persists the term and the vote in
+//! the `raft` crate's write-ahead log.
 
 pub(crate) mod clock;
 mod elector;
@@ -28,14 +28,14 @@ use message::{Envelope, Packet};
 /// The log size above which the log is rewritten. It corresponds to about a thousand elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
 
-/// A node that votes for leaders with leases.
+/// A node that takes part in lease-based leader election.
 pub struct Lease {
     elector: RefCell<Elector>,
     admission: RefCell<Admission<Elector>>,
     wal: Cell<Option<Wal>>,
     /// The term on disk. Replies never contain a later term, because a crash could lose it.
     durable_term: Cell<Term>,
-    changed: Notify,
+    state_changed: Notify,
     clock: Clock,
 }
 
@@ -81,7 +81,7 @@ impl Lease {
             elector: RefCell::new(elector),
             wal: Cell::new(Some(wal)),
             durable_term: Cell::new(term),
-            changed: Notify::new(),
+            state_changed: Notify::new(),
             clock,
         })
     }
@@ -103,13 +103,13 @@ impl Lease {
             envelope.packet,
             envelope.admission,
         );
-        self.changed.notify_one();
+        self.state_changed.notify_one();
     }
 
-    /// Runs the node; call it from the node's `background`.
+    /// Runs the node. Call this from `Node::background`.
     pub(crate) async fn run(&self, cx: &Context) {
         let wal = self.wal.take().expect("a node is run once");
-        if let Err(e) = self.run_turns(cx, wal).await {
+        if let Err(e) = self.run_event_loop(cx, wal).await {
             // The content of the disk is now unknown, so the node must not vote or lead again.
             cx.fail(Error::crash(format!("the disk failed: {e}")));
         }
@@ -121,9 +121,9 @@ impl Lease {
         crate::show(cx, leader, elector.term(), elector.is_candidate());
     }
 
-    async fn run_turns(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
+    async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
         loop {
-            let Turn { vote, messages } = self.turn(cx, &mut wal);
+            let FilteredOutput { vote, messages } = self.tick(cx, &mut wal);
             let record = vote
                 .as_ref()
                 .map(|(term, voted_for)| Record::Term::<NoCommand> {
@@ -148,14 +148,15 @@ impl Lease {
             let deadline = self.deadline();
             tokio::select! {
                 biased;
-                () = self.changed.notified() => {}
+                () = self.state_changed.notified() => {}
                 () = self.clock.sleep_until(deadline) => {}
             }
         }
     }
 
-    /// Handles expired deadlines, and adds the node's admission state to the next write.
-    fn turn(&self, cx: &Context, wal: &mut Wal) -> Turn {
+    /// Fires expired timers and returns the resulting output. Also stages the node's admission state for the next write
+    /// to `wal`.
+    fn tick(&self, cx: &Context, wal: &mut Wal) -> FilteredOutput {
         let now = self.clock.now();
         let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
         admission.tick(&mut elector, now);
@@ -166,18 +167,19 @@ impl Lease {
         wal.store_admission_state(0, admission.state());
         let Output { vote, messages } = elector.output();
         let messages = admission.output(messages);
-        Turn { vote, messages }
+        FilteredOutput { vote, messages }
     }
 
     fn deadline(&self) -> Duration {
         let deadline = self.elector.borrow().deadline();
-        let admission = self.admission.borrow().deadline();
-        admission.map_or(deadline, |at| at.min(deadline))
+        let admission_deadline = self.admission.borrow().deadline();
+        admission_deadline.map_or(deadline, |at| at.min(deadline))
     }
 }
 
-/// An [`Output`] whose messages have passed the admission filter.
-struct Turn {
+/// An [`Output`] whose messages have been filtered by [`Admission`], which decides when a node with an empty disk may
+/// vote.
+struct FilteredOutput {
     vote: Option<(Term, Option<NodeId>)>,
     messages: Vec<Outbound<Packet>>,
 }

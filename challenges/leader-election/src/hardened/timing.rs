@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-/// The maximum clock drift between two nodes at which leases are safe: 1%.
+/// The maximum clock drift between two nodes that leases tolerate: 1%.
 ///
-/// Ordinary crystals differ by at most 0.02%, and ntpd adjusts the rate by at most 0.05%. chrony may adjust it by 8.3%
-/// unless its `maxslewrate` is lowered.
+/// Ordinary crystals differ by at most 0.02%, and ntpd adjusts the rate by at most 0.05%. The chrony daemon may adjust
+/// the rate by 8.3% unless its `maxslewrate` is lowered.
 pub const CLOCK_RATE_ERROR: f64 = 0.01;
 
 /// The protocol's timeouts and intervals.
@@ -22,8 +22,8 @@ pub struct Timing {
     /// How long the leader waits for a majority to acknowledge a renewal. It then resends the renewal to
     /// every voter that has not replied.
     pub retry_interval: Duration,
-    /// The minimum time that a candidate waits for a majority, and that a voter defers to a candidate. Random
-    /// jitter of up to the same duration is added.
+    /// The minimum time that a candidate waits for a majority. A voter that grants a vote or pre-vote postpones its own
+    /// candidacy for the same time. Random jitter of up to the same duration is added.
     pub election_timeout: Duration,
     /// The delay between the candidacies of successive nodes. It exceeds the network latency, so that only
     /// one node becomes a candidate.

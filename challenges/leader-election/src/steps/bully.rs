@@ -1,10 +1,10 @@
 //! Step 2, the Bully algorithm (Garcia-Molina, 1982): the highest id wins. **Wrong**: a partitioned coordinator
 //! keeps leading after its successor is elected.
 //!
-//! A node that suspects the coordinator sends ELECTION to all higher ids. If none of them answers
-//! OK in time, it becomes the coordinator and announces that to all lower ids. If a higher node does answer, that
-//! node takes over the election. The paper assumes that a node that does not answer in time has crashed. If that
-//! assumption is false, the algorithm elects a second coordinator beside the first.
+//! A node that suspects the coordinator sends ELECTION to all higher ids. If none of them answers OK in time, it
+//! becomes the coordinator and announces itself to all lower ids. If a higher node does answer, that node takes over
+//! the election. The paper assumes that a node that does not answer in time has crashed. If that assumption is false,
+//! the algorithm elects a second coordinator while the first is still active.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -13,17 +13,16 @@ use glomers::prelude::*;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use crate::{Term, positions, term_without_disk};
+use crate::{Term, next_wall_clock_term, positions};
 
 /// The period of the coordinator's heartbeats.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The time without a heartbeat after which a node suspects its coordinator. It covers two missed heartbeats.
-/// It also equals the lease duration of [`Lease`](crate::Lease), so that both strategies detect a crash about
-/// equally fast.
+/// How long a node waits for a heartbeat before it suspects its coordinator. It covers two missed heartbeats. It also
+/// equals the lease duration of [`Lease`](crate::Lease), so that both strategies detect a crash about equally fast.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
-/// The time without an OK after which a node suspects all higher nodes.
+/// How long a node waits for an OK before it assumes that all higher nodes have crashed.
 pub const OK_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// How long a node waits for a coordinator to announce itself after an OK. The node then starts another election.
@@ -58,26 +57,26 @@ enum Outgoing {
 /// The phase of a node, and the time at which it ends.
 #[derive(Debug)]
 enum Phase {
-    /// The node is the coordinator, and sends its next heartbeat at `until`.
+    /// The node is the coordinator, and sends its next heartbeat at `deadline`.
     Coordinating { term: Term, until: Instant },
-    /// The node follows a coordinator, and suspects it at `until`.
+    /// The node follows a coordinator, and suspects it at `deadline`.
     Following {
         coordinator: NodeId,
         term: Term,
         until: Instant,
     },
-    /// The node has sent ELECTION, and becomes the coordinator at `until`.
+    /// The node has sent ELECTION, and becomes the coordinator at `deadline`.
     Electing { until: Instant },
-    /// The node has received OK, and begins another election at `until`.
+    /// The node has received OK, and begins another election at `deadline`.
     Waiting { until: Instant },
 }
 
-/// A node that follows the Bully algorithm.
+/// A node that runs the Bully algorithm.
 pub struct Bully {
     positions: BTreeMap<NodeId, usize>,
     position: usize,
     state: RefCell<State>,
-    changed: Notify,
+    state_changed: Notify,
 }
 
 struct State {
@@ -99,7 +98,7 @@ impl Bully {
                 },
                 highest_term: 0,
             }),
-            changed: Notify::new(),
+            state_changed: Notify::new(),
         }
     }
 
@@ -120,7 +119,7 @@ impl Bully {
         let Some(&position) = self.positions.get(sender) else {
             return;
         };
-        let is_higher = position > self.position;
+        let is_sender_higher = position > self.position;
         let state = &mut *self.state.borrow_mut();
         match (message, &state.phase) {
             (Message::Election, phase) => {
@@ -134,15 +133,17 @@ impl Bully {
                 state.phase = Phase::Waiting { until };
             }
             (Message::Ok, _) => {}
-            (Message::Coordinator { term }, _) if is_higher => state.follow(sender, term),
+            (Message::Coordinator { term }, _) if is_sender_higher => {
+                state.follow_coordinator(sender, term)
+            }
             // Follow this coordinator unless a higher one is known.
-            (Message::Heartbeat { term }, phase) if is_higher => {
+            (Message::Heartbeat { term }, phase) if is_sender_higher => {
                 let knows_higher_coordinator = match phase {
                     Phase::Following { coordinator, .. } => self.positions[coordinator] > position,
                     _ => false,
                 };
                 if !knows_higher_coordinator {
-                    state.follow(sender, term);
+                    state.follow_coordinator(sender, term);
                 }
             }
             // A lower node claims to be the coordinator, so this node deposes it with an election.
@@ -157,28 +158,28 @@ impl Bully {
                 state.highest_term = state.highest_term.max(term);
             }
         }
-        self.changed.notify_one();
+        self.state_changed.notify_one();
     }
 
-    /// Runs the timers of the algorithm; call it from the node's `background`.
+    /// Runs the algorithm's timers. Call this from `Node::background`.
     pub async fn run(&self, cx: &Context) {
         loop {
             let leader = self.leader(cx);
             let (until, term) = {
                 let state = self.state.borrow();
-                (state.phase.until(), state.highest_term)
+                (state.phase.deadline(), state.highest_term)
             };
             let is_electing = leader.is_none();
             crate::show(cx, leader, term, is_electing);
             tokio::select! {
                 biased;
-                () = self.changed.notified() => {}
+                () = self.state_changed.notified() => {}
                 () = sleep_until(until) => self.on_timeout(cx),
             }
         }
     }
 
-    /// Acts when the current phase ends.
+    /// Handles the timeout of the current phase.
     fn on_timeout(&self, cx: &Context) {
         let state = &mut *self.state.borrow_mut();
         match state.phase {
@@ -189,27 +190,27 @@ impl Bully {
                     cx.send(peer, &Outgoing::Bully(Message::Heartbeat { term }));
                 }
             }
-            Phase::Electing { .. } => self.declare(state, cx),
+            Phase::Electing { .. } => self.become_coordinator(state, cx),
             Phase::Following { .. } | Phase::Waiting { .. } => self.hold_election(state, cx),
         }
     }
 
     /// Sends ELECTION to all higher ids. The highest node becomes the coordinator at once.
     fn hold_election(&self, state: &mut State, cx: &Context) {
-        let higher = &cx.nodes()[self.position + 1..];
-        if higher.is_empty() {
-            return self.declare(state, cx);
+        let higher_nodes = &cx.nodes()[self.position + 1..];
+        if higher_nodes.is_empty() {
+            return self.become_coordinator(state, cx);
         }
         let until = Instant::now() + OK_TIMEOUT;
         state.phase = Phase::Electing { until };
-        for node in higher {
+        for node in higher_nodes {
             cx.send(node, &Outgoing::Bully(Message::Election));
         }
     }
 
-    /// Becomes the coordinator, and announces that to all lower ids.
-    fn declare(&self, state: &mut State, cx: &Context) {
-        let term = term_without_disk(cx, state.highest_term);
+    /// Becomes the coordinator, and sends COORDINATOR to all lower ids.
+    fn become_coordinator(&self, state: &mut State, cx: &Context) {
+        let term = next_wall_clock_term(cx, state.highest_term);
         state.highest_term = term;
         let until = Instant::now() + HEARTBEAT_INTERVAL;
         state.phase = Phase::Coordinating { term, until };
@@ -220,7 +221,7 @@ impl Bully {
 }
 
 impl State {
-    fn follow(&mut self, coordinator: &str, term: Term) {
+    fn follow_coordinator(&mut self, coordinator: &str, term: Term) {
         self.highest_term = self.highest_term.max(term);
         self.phase = Phase::Following {
             coordinator: coordinator.into(),
@@ -231,7 +232,7 @@ impl State {
 }
 
 impl Phase {
-    fn until(&self) -> Instant {
+    fn deadline(&self) -> Instant {
         match self {
             Phase::Coordinating { until, .. }
             | Phase::Following { until, .. }

@@ -4,7 +4,7 @@
 //! **wrong**: each side of a partition has its own first live node.
 //!
 //! In step 3, a node recognizes a leader only while it hears from a quorum. That is still **wrong**: in an asymmetric
-//! partition, a leader can hear a quorum that does not hear it.
+//! partition, a leader can receive heartbeats from a quorum while its own heartbeats are lost.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,12 +12,12 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 use tokio::time::{Instant, sleep};
 
-use crate::{Term, term_without_disk};
+use crate::{Term, next_wall_clock_term};
 
 /// The interval at which every node sends heartbeats to all other nodes.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The time without a heartbeat after which a node suspects another node.
+/// How long a node waits for a peer's heartbeat before it suspects the peer.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
 /// A periodic message that shows that its sender is alive.
@@ -42,7 +42,7 @@ struct State {
     /// How many nodes, including this one, must be live for this node to recognize a leader.
     quorum: usize,
     /// The last heartbeat of every other node, and the time at which it arrived.
-    heard: BTreeMap<NodeId, (Instant, Heartbeat)>,
+    last_heartbeats: BTreeMap<NodeId, (Instant, Heartbeat)>,
     /// This node's term while it leads.
     term: Option<Term>,
     highest_term: Term,
@@ -60,12 +60,12 @@ impl FirstLive {
     }
 
     fn with_quorum(cx: &Context, quorum: usize) -> Self {
-        let heard = (Instant::now(), Heartbeat { term: None });
+        let initial_entry = (Instant::now(), Heartbeat { term: None });
         let peers = cx.peers().iter().cloned();
         Self {
             state: RefCell::new(State {
                 quorum,
-                heard: peers.map(|peer| (peer, heard)).collect(),
+                last_heartbeats: peers.map(|peer| (peer, initial_entry)).collect(),
                 term: None,
                 highest_term: 0,
             }),
@@ -78,7 +78,7 @@ impl FirstLive {
         let state = &mut *self.state.borrow_mut();
         state.take_over_or_step_down(cx);
         let leader = state.first_live(cx)?;
-        let term = match state.heard.get(&leader) {
+        let term = match state.last_heartbeats.get(&leader) {
             Some((_, heartbeat)) => heartbeat.term,
             None => state.term,
         };
@@ -88,13 +88,13 @@ impl FirstLive {
     /// Handles a heartbeat from another node.
     pub(crate) fn receive(&self, cx: &Context, heartbeat: Heartbeat) {
         let state = &mut *self.state.borrow_mut();
-        if let Some(heard) = state.heard.get_mut(cx.sender()) {
-            *heard = (Instant::now(), heartbeat);
+        if let Some(entry) = state.last_heartbeats.get_mut(cx.sender()) {
+            *entry = (Instant::now(), heartbeat);
             state.highest_term = state.highest_term.max(heartbeat.term.unwrap_or(0));
         }
     }
 
-    /// Sends heartbeats; call it from the node's `background`.
+    /// Sends heartbeats forever. Call this from `Node::background`.
     pub(crate) async fn run(&self, cx: &Context) {
         loop {
             let term = {
@@ -117,16 +117,16 @@ impl State {
     /// Returns the first live node, or `None` if too few are live.
     fn first_live(&self, cx: &Context) -> Option<NodeId> {
         let now = Instant::now();
-        let is_live = |node: &&NodeId| match self.heard.get(*node) {
+        let is_live = |node: &&NodeId| match self.last_heartbeats.get(*node) {
             Some((heard_at, _)) => now < *heard_at + SUSPECT_AFTER,
             // Only this node has no entry in the map, and it is always live.
             None => true,
         };
-        let live: Vec<&NodeId> = cx.nodes().iter().filter(is_live).collect();
-        if live.len() < self.quorum {
+        let live_nodes: Vec<&NodeId> = cx.nodes().iter().filter(is_live).collect();
+        if live_nodes.len() < self.quorum {
             return None;
         }
-        live.first().copied().cloned()
+        live_nodes.first().copied().cloned()
     }
 
     /// Begins a term if this node is the first live one, and steps down if it is not.
@@ -134,7 +134,7 @@ impl State {
         if self.first_live(cx).as_deref() != Some(cx.id()) {
             self.term = None;
         } else if self.term.is_none() {
-            self.highest_term = term_without_disk(cx, self.highest_term);
+            self.highest_term = next_wall_clock_term(cx, self.highest_term);
             self.term = Some(self.highest_term);
         }
     }

@@ -1,4 +1,5 @@
-//! Tests the solution and the steps of the lesson against the adversary.
+//! Tests the solution and the steps of the lesson against the adversary,
+//! a nemesis that watches the traffic and attacks the node in charge.
 
 use eddy_bench::simulation::{FaultKind, ms};
 
@@ -7,7 +8,7 @@ use crate::cluster::{Strategy, analysis};
 use crate::swarm::{run, swarm};
 
 #[test]
-fn lease_has_at_most_one_leader_despite_kills() {
+fn lease_strategy_has_no_split_brain_despite_kills() {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
         let run = run(config, Strategy::Lease);
         run.assert_safe();
@@ -17,7 +18,7 @@ fn lease_has_at_most_one_leader_despite_kills() {
 }
 
 #[test]
-fn split_brain_of_majority_is_found() {
+fn adversary_finds_split_brain_in_majority_strategy() {
     assert_finds(swarm().without(&[FaultKind::Kill]), |config| {
         let run = run(config, Strategy::Majority);
         has_anomaly(&run) && analysis(&run).split_brain() > ms(0)

@@ -7,11 +7,11 @@ use eddy_bench::simulation::{Run, Simulation, for_seeds, ms, secs};
 use leader_election::Timing;
 
 use crate::cluster::{
-    LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Strategy, analysis, load, nodes,
+    LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Strategy, analysis, load, node_factory,
 };
 
-/// Runs a cluster in which the first node's clock is slow by `factor`, so that its leases last too long. That
-/// node is elected first and partitioned later. Elections are instant, so they cannot hide an overlap of
+/// Runs a cluster in which the first node's clock is slow by `factor`, so that its leases last too long. That node is
+/// elected first and partitioned later. Elections take almost no time, so election delays cannot hide overlapping
 /// leases.
 fn run(seed: Seed, factor: f64) -> Run {
     let claim = LatestClaim::default();
@@ -24,16 +24,16 @@ fn run(seed: Seed, factor: f64) -> Run {
         disks: raft::Disks::default(),
         clock_rates: vec![1.0 / factor],
     };
-    let cut = LeaderNemesis::new(LeaderFault::Cut, &claim).between(secs(2), secs(6));
+    let partition = LeaderNemesis::new(LeaderFault::Cut, &claim).between(secs(2), secs(6));
     Simulation::new(seed)
-        .nodes(3, nodes(Strategy::Lease, options, &claim))
+        .nodes(3, node_factory(Strategy::Lease, options, &claim))
         .latency(Latency::constant(ms(0)))
-        .nemesis(cut)
+        .nemesis(partition)
         .run(load(3).rate(3000.0).time_limit(secs(8)))
 }
 
 #[test]
-fn clocks_that_run_one_percent_apart_give_one_leader() {
+fn one_percent_clock_drift_is_safe() {
     for_seeds(2, |seed| {
         for factor in [1.01, 1.0 / 1.01] {
             let run = run(seed, factor);
@@ -44,7 +44,8 @@ fn clocks_that_run_one_percent_apart_give_one_leader() {
 }
 
 #[test]
-fn clocks_that_run_thirty_percent_apart_give_two_leaders() {
-    let split = (0..3).any(|seed| analysis(&run(seed.into(), 1.3)).split_brain() > ms(100));
-    assert!(split, "three seeds had one leader each");
+fn thirty_percent_clock_drift_causes_split_brain() {
+    let has_split_brain =
+        (0..3).any(|seed| analysis(&run(seed.into(), 1.3)).split_brain() > ms(100));
+    assert!(has_split_brain, "no seed produced split brain");
 }

@@ -16,17 +16,17 @@ use raft::Disks;
 
 pub use leader_election::Strategy;
 
-/// Latency of a message.
+/// The one-way network latency.
 pub const LATENCY: Duration = ms(10);
 
-/// Time that a disk takes to make a vote durable.
-pub const SYNC: Duration = ms(2);
+/// How long a disk takes to make a write durable.
+pub const DISK_SYNC_LATENCY: Duration = ms(2);
 
 /// The node that last claimed to lead, as seen by an observer outside the cluster.
 #[derive(Clone, Default)]
 pub struct LatestClaim(Rc<Cell<Option<usize>>>);
 
-/// A node whose claims to lead are recorded in a [`LatestClaim`].
+/// A node wrapper that updates a [`LatestClaim`] whenever the node tells a client that it is the leader.
 pub struct ObservedNode {
     node: LeaderElection,
     claim: LatestClaim,
@@ -41,7 +41,7 @@ impl Node for ObservedNode {
         if let Some(Reply::LeaderOk { leader, .. }) = &reply
             && **leader == *cx.id()
         {
-            self.claim.0.set(Some(position(cx)));
+            self.claim.0.set(Some(node_index(cx)));
         }
         Ok(reply)
     }
@@ -51,12 +51,12 @@ impl Node for ObservedNode {
     }
 }
 
-fn position(cx: &Context) -> usize {
+fn node_index(cx: &Context) -> usize {
     let position = cx.nodes().iter().position(|node| **node == *cx.id());
     position.expect("a node is in the list")
 }
 
-/// Options of a cluster that uses leases.
+/// Options for a cluster that runs the lease strategy.
 #[derive(Clone)]
 pub struct LeaseOptions {
     pub timing: Timing,
@@ -69,14 +69,14 @@ impl Default for LeaseOptions {
     fn default() -> Self {
         Self {
             timing: Timing::default(),
-            disks: Disks::new(SYNC),
+            disks: Disks::new(DISK_SYNC_LATENCY),
             clock_rates: Vec::new(),
         }
     }
 }
 
-/// Creates the nodes of a cluster.
-pub fn nodes(
+/// Returns a function that creates each node of a cluster.
+pub fn node_factory(
     strategy: Strategy,
     options: LeaseOptions,
     claim: &LatestClaim,
@@ -84,7 +84,7 @@ pub fn nodes(
     let claim = claim.clone();
     move |cx: &Context| {
         let disk = || Ok(options.disks.open(cx.id(), &mut cx.rng()));
-        let rate = options.clock_rates.get(position(cx)).copied();
+        let rate = options.clock_rates.get(node_index(cx)).copied();
         let clock = Clock::at_rate(rate.unwrap_or(1.0));
         let node = strategy.node(cx, disk, options.timing.clone(), clock)?;
         let claim = claim.clone();
@@ -92,20 +92,20 @@ pub fn nodes(
     }
 }
 
-/// Creates a cluster of `count` nodes with a network latency of [`LATENCY`].
-pub fn cluster(seed: Seed, strategy: Strategy, count: usize) -> (Simulation, LatestClaim) {
+/// Creates a cluster of `node_count` nodes with a network latency of [`LATENCY`].
+pub fn cluster(seed: Seed, strategy: Strategy, node_count: usize) -> (Simulation, LatestClaim) {
     let claim = LatestClaim::default();
-    let nodes = nodes(strategy, LeaseOptions::default(), &claim);
+    let make_node = node_factory(strategy, LeaseOptions::default(), &claim);
     let simulation = Simulation::new(seed)
-        .nodes(count, nodes)
+        .nodes(node_count, make_node)
         .latency(Latency::constant(LATENCY));
     (simulation, claim)
 }
 
 /// Returns a load of 20 requests per node per second for 20 s. The last 5 s have no faults.
-pub fn load(count: usize) -> Load {
+pub fn load(node_count: usize) -> Load {
     Load::of(workload::LeaderElection)
-        .rate(20.0 * count as f64)
+        .rate(20.0 * node_count as f64)
         .time_limit(secs(20))
         .fault_free_tail(secs(5))
 }
@@ -117,8 +117,8 @@ pub fn analysis(run: &Run) -> &LeaderElectionAnalysis {
 }
 
 /// Returns the number of messages between nodes, per node per second.
-pub fn messages_per_node_second(run: &Run, count: usize) -> f64 {
-    run.journal().servers.sent as f64 / count as f64 / run.virtual_time().as_secs_f64()
+pub fn messages_per_node_second(run: &Run, node_count: usize) -> f64 {
+    run.journal().servers.sent as f64 / node_count as f64 / run.virtual_time().as_secs_f64()
 }
 
 /// A fault that can hit the leader.
@@ -126,7 +126,7 @@ pub fn messages_per_node_second(run: &Run, count: usize) -> f64 {
 pub enum LeaderFault {
     Kill,
     Pause,
-    /// The leader receives nothing from other nodes, and they receive nothing from it.
+    /// Partitions the leader from all other nodes, in both directions.
     Cut,
 }
 
@@ -135,7 +135,7 @@ pub struct LeaderNemesis {
     fault: LeaderFault,
     claim: LatestClaim,
     target: Option<usize>,
-    cut: Option<FaultId>,
+    partition_id: Option<FaultId>,
 }
 
 impl LeaderNemesis {
@@ -144,27 +144,30 @@ impl LeaderNemesis {
             fault,
             claim: claim.clone(),
             target: None,
-            cut: None,
+            partition_id: None,
         }
     }
 
     fn isolate(&mut self, node: usize, cx: &mut FaultContext<'_>) -> Value {
-        let all = 0..cx.nodes.len();
-        let senders = |receiver: usize| match receiver == node {
-            true => all.clone().filter(|&other| other != node).collect(),
-            false => vec![node],
+        let all_nodes = 0..cx.nodes.len();
+        let senders = |receiver: usize| {
+            if receiver == node {
+                all_nodes.clone().filter(|&other| other != node).collect()
+            } else {
+                vec![node]
+            }
         };
-        let blocked: Vec<(usize, Vec<usize>)> = all
+        let blocked_senders: Vec<(usize, Vec<usize>)> = all_nodes
             .clone()
             .map(|receiver| (receiver, senders(receiver)))
             .collect();
         let endpoint = |&node: &usize| EndpointId(node as u32);
-        let links = blocked
+        let links = blocked_senders
             .iter()
             .map(|(node, senders)| (endpoint(node), senders.iter().map(endpoint).collect()));
-        self.cut = Some(cx.faults.borrow_mut().cut(links.collect()));
+        self.partition_id = Some(cx.faults.borrow_mut().cut(links.collect()));
         let name = |node: &usize| Value::from(cx.nodes[*node].as_str());
-        let blocked_names = blocked
+        let blocked_names = blocked_senders
             .iter()
             .map(|(node, senders)| (name(node), Value::set(senders.iter().map(name))));
         Value::Vector(
@@ -177,8 +180,8 @@ impl LeaderNemesis {
     }
 }
 
-/// Returns a record such as `{"n1" :killed}`.
-fn state(cx: &FaultContext<'_>, node: Option<usize>, state: &str) -> Value {
+/// Returns a history value that maps a node to its new state, such as `{"n1" :killed}`.
+fn node_state_value(cx: &FaultContext<'_>, node: Option<usize>, state: &str) -> Value {
     let name = |node: usize| Value::from(cx.nodes[node].as_str());
     let states = node.map(|node| (name(node), Value::keyword(state)));
     Value::Map(states.into_iter().collect())
@@ -190,11 +193,11 @@ impl Fault for LeaderNemesis {
         let (f, result) = match (self.fault, self.target) {
             (LeaderFault::Kill, node) => {
                 cx.actions.extend(node.map(Action::Kill));
-                ("kill", state(cx, node, "killed"))
+                ("kill", node_state_value(cx, node, "killed"))
             }
             (LeaderFault::Pause, node) => {
                 cx.actions.extend(node.map(Action::Pause));
-                ("pause", state(cx, node, "paused"))
+                ("pause", node_state_value(cx, node, "paused"))
             }
             (LeaderFault::Cut, Some(node)) => ("start-partition", self.isolate(node, cx)),
             (LeaderFault::Cut, None) => ("start-partition", Value::Nil),
@@ -208,15 +211,15 @@ impl Fault for LeaderNemesis {
         let (f, result) = match self.fault {
             LeaderFault::Kill => {
                 cx.actions.extend(node.map(Action::Restart));
-                ("start", state(cx, node, "started"))
+                ("start", node_state_value(cx, node, "started"))
             }
             LeaderFault::Pause => {
                 cx.actions.extend(node.map(Action::Resume));
-                ("resume", state(cx, node, "resumed"))
+                ("resume", node_state_value(cx, node, "resumed"))
             }
             LeaderFault::Cut => {
-                if let Some(cut) = self.cut.take() {
-                    cx.faults.borrow_mut().remove(cut);
+                if let Some(partition_id) = self.partition_id.take() {
+                    cx.faults.borrow_mut().remove(partition_id);
                 }
                 ("stop-partition", Value::keyword("network-healed"))
             }

@@ -1,4 +1,4 @@
-//! The cost of an election in messages and in time.
+//! Tests the message cost and the duration of elections.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,25 +14,25 @@ use crate::cluster::{
 };
 
 #[test]
-fn quiet_cluster_of_five_sends_at_most_two_messages_per_node_per_second() {
+fn fault_free_cluster_meets_message_rate_target() {
     for_seeds(2, |seed| {
         let (simulation, _) = cluster(seed, Strategy::Lease, 5);
         let run = simulation.run(load(5).time_limit(secs(60)));
         run.assert_valid();
-        let messages = messages_per_node_second(&run, 5);
-        assert!(messages <= 2.0, "{messages}");
+        let message_rate = messages_per_node_second(&run, 5);
+        assert!(message_rate <= 2.0, "{message_rate}");
     });
 }
 
-/// Counts the messages of the election after the leader's crash. Heartbeats and renewals do not
-/// count, except the first renewal to each node, which announces the new leader.
-fn messages_of_an_election(strategy: Strategy, count: usize) -> f64 {
+/// Returns the mean number of messages needed to elect a new leader after a crash. Heartbeats and renewals are not
+/// counted, except for the first renewal to each node, which announces the new leader.
+fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
     let seeds = 0..3;
     let messages = seeds.clone().map(|seed| {
-        let (simulation, claim) = cluster(seed.into(), strategy, count);
+        let (simulation, claim) = cluster(seed.into(), strategy, node_count);
         let killed_at = secs(5);
         let kill = LeaderNemesis::new(LeaderFault::Kill, &claim).between(killed_at, secs(8));
-        let load = load(count)
+        let load = load(node_count)
             .rate(50.0)
             .time_limit(secs(8))
             .fault_free_tail(ms(0));
@@ -49,41 +49,42 @@ fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
     let sends = events.filter(|event| {
         event.kind == EventKind::Send && (origin + from..origin + to).contains(&event.time)
     });
-    let mut terms = Vec::new();
-    let mut messages = 0;
+    let mut renewals = Vec::new();
+    let mut message_count = 0;
     for send in sends {
         let body: Value = serde_json::from_str(&send.message.body).expect("bodies are JSON");
-        let is_election = match body["type"].as_str() {
+        let is_election_message = match body["type"].as_str() {
             Some("bully") => body["bully"] != "heartbeat",
             Some("lease") if body["message"]["renew"].is_object() => {
-                terms.push((body["term"].clone(), send.message.dest));
+                renewals.push((body["term"].clone(), send.message.dest));
                 false
             }
             Some("lease") => !body["message"]["renewed"].is_object(),
             _ => false,
         };
-        messages += usize::from(is_election);
+        message_count += usize::from(is_election_message);
     }
-    let last_term = terms.iter().filter_map(|(term, _)| term.as_u64()).max();
-    let announced: BTreeSet<EndpointId> = terms
+    let last_term = renewals.iter().filter_map(|(term, _)| term.as_u64()).max();
+    let notified_nodes: BTreeSet<EndpointId> = renewals
         .iter()
         .filter(|(term, _)| term.as_u64() == last_term)
         .map(|(_, dest)| *dest)
         .collect();
-    messages + announced.len()
+    message_count + notified_nodes.len()
 }
 
 #[test]
-fn messages_of_an_election_grow_quadratically_for_bully_and_linearly_for_leases() {
-    let [small, large] = [5, 25];
-    let growth = |strategy| {
-        let messages = [small, large].map(|count| messages_of_an_election(strategy, count));
-        eprintln!("{strategy:?}: {messages:?} messages for {small} and {large} nodes");
+fn election_cost_is_quadratic_for_bully_and_linear_for_lease() {
+    let [small_size, large_size] = [5, 25];
+    let growth_factor = |strategy| {
+        let messages =
+            [small_size, large_size].map(|node_count| mean_election_messages(strategy, node_count));
+        eprintln!("{strategy:?}: {messages:?} messages for {small_size} and {large_size} nodes");
         messages[1] / messages[0]
     };
     // The large cluster has five times as many nodes.
-    assert!(growth(Strategy::Bully) > 15.0);
-    assert!(growth(Strategy::Lease) < 8.0);
+    assert!(growth_factor(Strategy::Bully) > 15.0);
+    assert!(growth_factor(Strategy::Lease) < 8.0);
 }
 
 /// Returns the failover times of one strategy over a few seeds, in ascending order.
@@ -100,16 +101,16 @@ fn failovers(strategy: Strategy) -> Vec<Duration> {
 }
 
 #[test]
-fn median_lease_failover_is_at_most_one_second_and_comparable_to_bully() {
+fn lease_failover_time_is_comparable_to_bully() {
     let median = |failovers: &[Duration]| failovers[failovers.len() / 2];
-    let [lease, bully] = [Strategy::Lease, Strategy::Bully].map(failovers);
+    let [lease_failovers, bully_failovers] = [Strategy::Lease, Strategy::Bully].map(failovers);
     eprintln!(
         "lease {:?} {:?}, bully {:?} {:?}",
-        median(&lease),
-        lease.last(),
-        median(&bully),
-        bully.last()
+        median(&lease_failovers),
+        lease_failovers.last(),
+        median(&bully_failovers),
+        bully_failovers.last()
     );
-    assert!(median(&lease) <= secs(1));
-    assert!(median(&lease) <= 3 * median(&bully));
+    assert!(median(&lease_failovers) <= secs(1));
+    assert!(median(&lease_failovers) <= 3 * median(&bully_failovers));
 }

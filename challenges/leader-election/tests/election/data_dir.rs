@@ -21,14 +21,21 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
 
 /// The stored log contains a vote in term 1. Each restart begins a new term.
 #[test]
-fn damage_never_makes_a_node_reuse_a_term() {
+fn corruption_never_causes_term_reuse() {
     let dir = DataDir::from_earlier_release(node);
-    let leader = [json!({"type": "leader"})];
-    assert_eq!(dir.run_requests(&leader).expect("it opens")[0]["term"], 2);
-    assert_eq!(dir.assert_damage_loses_nothing(&leader)[0]["term"], 3);
+    let leader_request = [json!({"type": "leader"})];
+    assert_eq!(
+        dir.run_requests(&leader_request)
+            .expect("the data directory opens")[0]["term"],
+        2
+    );
+    assert_eq!(
+        dir.assert_damage_loses_nothing(&leader_request)[0]["term"],
+        3
+    );
 }
 
 #[test]
-fn second_process_on_one_directory_exits() {
+fn second_process_exits_if_data_dir_is_locked() {
     assert_second_process_exits(env!("CARGO_BIN_EXE_leader-election"));
 }

@@ -8,11 +8,11 @@ use eddy_bench::simulation::{Run, for_seeds, ms, secs};
 
 use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 
-/// Default number of seeds of each scenario; `EDDY_SEEDS` overrides it.
+/// The default number of seeds per scenario. `EDDY_SEEDS` overrides it.
 const SEEDS: u64 = 4;
 
-/// Runs five nodes under faults and asserts that the run is valid: at most one leader at a time,
-/// and the same leader for all nodes in the end.
+/// Runs five nodes under faults and asserts that the run is valid: there is at most one leader at a time, and all nodes
+/// eventually agree on the leader.
 fn assert_lease_survives(
     faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync,
     fault_occurred: fn(&Run) -> bool,
@@ -26,16 +26,16 @@ fn assert_lease_survives(
         run.assert_valid();
         assert_eq!(analysis(&run).split_brain(), ms(0));
         assert_eq!(run.protocol_violations(), 0);
-        assert!(fault_occurred(&run), "the fault has not occurred");
+        assert!(fault_occurred(&run), "the fault never occurred");
     });
 }
 
 #[test]
-fn quiet_cluster_keeps_its_first_leader() {
+fn fault_free_cluster_keeps_its_first_leader() {
     for_seeds(SEEDS, |seed| {
-        for count in [1, 2, 3, 5] {
-            let (simulation, _) = cluster(seed, Strategy::Lease, count);
-            let run = simulation.run(load(count));
+        for node_count in [1, 2, 3, 5] {
+            let (simulation, _) = cluster(seed, Strategy::Lease, node_count);
+            let run = simulation.run(load(node_count));
             run.assert_valid();
             assert_eq!(analysis(&run).tenures().len(), 1);
             assert!(analysis(&run).leaderless() < ms(300));
@@ -52,7 +52,7 @@ fn killed_leader_is_replaced() {
 }
 
 #[test]
-fn paused_leader_does_not_claim_to_lead_after_its_successor() {
+fn paused_leader_does_not_cause_split_brain() {
     assert_lease_survives(
         |claim| vec![LeaderNemesis::new(LeaderFault::Pause, claim).every(secs(2))],
         |run| run.pauses() > 0 && analysis(run).tenures().len() > 2,
@@ -60,7 +60,7 @@ fn paused_leader_does_not_claim_to_lead_after_its_successor() {
 }
 
 #[test]
-fn isolated_leader_stops_before_its_successor_begins() {
+fn isolated_leader_steps_down_before_failover() {
     assert_lease_survives(
         |claim| vec![LeaderNemesis::new(LeaderFault::Cut, claim).every(secs(2))],
         |run| run.net().dropped > 0 && analysis(run).tenures().len() > 2,
@@ -68,7 +68,7 @@ fn isolated_leader_stops_before_its_successor_begins() {
 }
 
 #[test]
-fn partitions_of_every_kind_give_at_most_one_leader() {
+fn partitions_do_not_cause_split_brain() {
     let kinds = [
         PartitionKind::One,
         PartitionKind::MinorityThird,
@@ -84,7 +84,7 @@ fn partitions_of_every_kind_give_at_most_one_leader() {
 }
 
 #[test]
-fn one_way_cuts_give_at_most_one_leader() {
+fn one_way_partitions_do_not_cause_split_brain() {
     assert_lease_survives(
         |_| {
             let one_way = || Partition::one_way().every(secs(2));
@@ -95,7 +95,7 @@ fn one_way_cuts_give_at_most_one_leader() {
 }
 
 #[test]
-fn lost_repeated_and_reordered_messages_give_at_most_one_leader() {
+fn unreliable_network_does_not_cause_split_brain() {
     assert_lease_survives(
         |_| {
             vec![
@@ -109,7 +109,7 @@ fn lost_repeated_and_reordered_messages_give_at_most_one_leader() {
 }
 
 #[test]
-fn restarted_voters_keep_their_promises() {
+fn voter_restarts_do_not_cause_split_brain() {
     assert_lease_survives(
         |_| vec![Kill::of(Target::Minority).every(ms(700))],
         |run| run.kills() > 3,
@@ -117,7 +117,7 @@ fn restarted_voters_keep_their_promises() {
 }
 
 #[test]
-fn wall_clock_steps_of_hours_have_no_effect() {
+fn large_wall_clock_jumps_have_no_effect() {
     assert_lease_survives(
         |_| {
             vec![

@@ -1,4 +1,4 @@
-//! The specification of leader election, in virtual time.
+//! Integration tests of leader election. Most of them run in simulation.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

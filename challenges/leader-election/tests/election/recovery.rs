@@ -1,4 +1,4 @@
-//! Recovery from outages and from lost disks. `DESIGN.md` states the bounds.
+//! Tests recovery from outages and from lost disks. `DESIGN.md` documents the time bounds.
 
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload;
@@ -20,15 +20,15 @@ fn load() -> Load {
 }
 
 #[test]
-fn cluster_recovers_from_every_outage_within_the_bounds() {
-    for count in [3, 5] {
+fn cluster_recovers_from_outages_within_time_bounds() {
+    for node_count in [3, 5] {
         let bounds = Bounds {
             recovery: secs(3),
             failover: secs(4),
         };
         let cluster = |seed| {
             let disks = Disks::new(ms(1));
-            Simulation::new(seed).nodes(count, move |cx: &Context| {
+            Simulation::new(seed).nodes(node_count, move |cx: &Context| {
                 node(cx, disks.open(cx.id(), &mut cx.rng()))
             })
         };
@@ -37,11 +37,11 @@ fn cluster_recovers_from_every_outage_within_the_bounds() {
 }
 
 #[test]
-fn each_node_can_lose_its_disk_in_turn() {
+fn cluster_survives_disk_loss_on_each_node() {
     assert_survives_loss_of_each_disk(node, load);
 }
 
 #[test]
-fn cluster_stays_safe_when_a_member_of_the_only_quorum_loses_its_disk() {
+fn disk_loss_in_the_only_quorum_is_safe() {
     assert_survives_loss_in_the_only_quorum(node, load);
 }

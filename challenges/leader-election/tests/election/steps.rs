@@ -7,7 +7,7 @@ use eddy_bench::steering::Schedule;
 
 use crate::cluster::{LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 
-/// The steps that have two leaders under some fault.
+/// The strategies for which at least one fault causes split brain.
 const UNSAFE_STRATEGIES: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
 
 /// Returns whether the fault causes split brain for any of a few seeds. The fault hits the leader of a
@@ -26,17 +26,17 @@ fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
         assert!(run.failure().is_none(), "{:?}", run.failure());
         let explanation = run.results().explanation().unwrap_or_default();
         eprintln!("{strategy:?}, seed {seed}:\n{explanation}\n");
-        let is_split = analysis(&run).split_brain() > ms(0);
-        is_split && run.verdict() == Verdict::Invalid
+        let has_split_brain = analysis(&run).split_brain() > ms(0);
+        has_split_brain && run.verdict() == Verdict::Invalid
     })
 }
 
 #[test]
-fn quiet_cluster_agrees_on_one_leader() {
+fn fault_free_cluster_agrees_on_one_leader() {
     for strategy in UNSAFE_STRATEGIES {
-        for count in [1, 2, 3, 5] {
-            let (simulation, _) = cluster(1.into(), strategy, count);
-            let run = simulation.run(load(count));
+        for node_count in [1, 2, 3, 5] {
+            let (simulation, _) = cluster(1.into(), strategy, node_count);
+            let run = simulation.run(load(node_count));
             run.assert_valid();
             assert_eq!(analysis(&run).split_brain(), ms(0));
         }
@@ -55,32 +55,32 @@ fn crashed_leader_is_replaced() {
 }
 
 #[test]
-fn bully_has_two_leaders_when_its_coordinator_is_cut_off() {
+fn partition_causes_split_brain_in_bully_strategy() {
     assert!(causes_split_brain(Strategy::Bully, LeaderFault::Cut));
 }
 
 #[test]
-fn first_live_has_two_leaders_when_the_first_node_is_cut_off_or_paused() {
+fn partition_or_pause_causes_split_brain_in_first_live_strategy() {
     assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Cut));
     assert!(causes_split_brain(Strategy::FirstLive, LeaderFault::Pause));
 }
 
 #[test]
-fn majority_stops_a_leader_that_is_cut_off_but_not_one_that_is_paused() {
+fn majority_strategy_tolerates_partition_but_not_pause() {
     assert!(!causes_split_brain(Strategy::Majority, LeaderFault::Cut));
     assert!(causes_split_brain(Strategy::Majority, LeaderFault::Pause));
 }
 
-/// This is the scenario that the README illustrates.
+/// The leader still receives messages, but all of its own messages are lost. The README illustrates this scenario.
 #[test]
-fn majority_has_two_leaders_when_its_leader_hears_the_others_but_they_do_not_hear_it() {
+fn one_way_partition_causes_split_brain_in_majority_strategy() {
     let split_brain = |strategy| {
         let commands = r#"
             {"at": 2, "do": "cut", "groups": [["n0"], ["n1", "n2"]], "one_way": true}
             {"at": 5, "do": "heal"}
         "#;
-        let names = ["n0", "n1", "n2"].map(str::to_owned);
-        let schedule = Schedule::parse(commands, &names).expect("the schedule is valid");
+        let node_names = ["n0", "n1", "n2"].map(str::to_owned);
+        let schedule = Schedule::parse(commands, &node_names).expect("the schedule is valid");
         let (simulation, _) = cluster(1.into(), strategy, 3);
         let run = simulation
             .commands(schedule)
@@ -92,7 +92,7 @@ fn majority_has_two_leaders_when_its_leader_hears_the_others_but_they_do_not_hea
 }
 
 #[test]
-fn lease_has_one_leader_when_it_is_cut_off_or_paused() {
+fn lease_strategy_tolerates_partition_and_pause() {
     assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Cut));
     assert!(!causes_split_brain(Strategy::Lease, LeaderFault::Pause));
 }

@@ -6,7 +6,7 @@ use glomers::prelude::*;
 use leader_election::Timing;
 use raft::Disks;
 
-use crate::cluster::{LatestClaim, LeaseOptions, Strategy, analysis, nodes};
+use crate::cluster::{LatestClaim, LeaseOptions, Strategy, analysis, node_factory};
 
 pub fn swarm() -> Swarm {
     Swarm::of(workload::LeaderElection)
@@ -18,23 +18,29 @@ pub fn swarm() -> Swarm {
 /// Runs a generated configuration. Disks lose unsynced bytes, and clock rates differ by up to 1%.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
-    let sync = ms(rng.random_range(0..10));
+    let sync_latency = ms(rng.random_range(0..10));
     let clock_rates: Vec<f64> = (0..config.nodes)
         .map(|_| rng.random_range(1.0..=1.01))
         .collect();
     let options = LeaseOptions {
         timing: Timing::default(),
-        disks: Disks::new(sync),
+        disks: Disks::new(sync_latency),
         clock_rates,
     };
-    let note = format!("syncs of {sync:?}, clocks at {:.4?}", options.clock_rates);
-    let nodes = nodes(strategy, options, &LatestClaim::default());
-    let simulation = config.simulation().nodes(config.nodes, nodes).note(note);
+    let note = format!(
+        "syncs of {sync_latency:?}, clocks at {:.4?}",
+        options.clock_rates
+    );
+    let make_node = node_factory(strategy, options, &LatestClaim::default());
+    let simulation = config
+        .simulation()
+        .nodes(config.nodes, make_node)
+        .note(note);
     simulation.run(config.load())
 }
 
 #[test]
-fn random_faults_give_at_most_one_leader() {
+fn random_faults_do_not_cause_split_brain() {
     swarm().for_each(10, |config| {
         let run = run(config, Strategy::Lease);
         run.assert_valid();
@@ -43,6 +49,6 @@ fn random_faults_give_at_most_one_leader() {
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, |config| run(config, Strategy::Lease));
 }

@@ -4,13 +4,13 @@
 
 use glomers::prelude::*;
 
-use crate::steps::node::{Step, sum};
+use crate::steps::node::{Step, sum_or_panic};
 
-/// The message that carries a change from node to node.
+/// A gossip message with a single delta.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Change {
-    /// The amount; negative to subtract.
+    /// The amount to add. A negative amount subtracts.
     pub delta: i64,
 }
 
@@ -22,7 +22,7 @@ pub struct Changes {
 
 impl Changes {
     pub(super) fn apply(&self, delta: i64) {
-        self.value.set(sum([self.value.get(), delta]));
+        self.value.set(sum_or_panic([self.value.get(), delta]));
     }
 }
 

@@ -1,4 +1,4 @@
-//! The steps of the lesson, one file each. They decide what a [`StepNode`](node::StepNode) sends its peers.
+//! The steps of the lesson, one file each. Each step defines how a [`StepNode`](node::StepNode) replicates the counter.
 
 pub mod changes;
 pub mod node;

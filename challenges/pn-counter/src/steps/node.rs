@@ -3,13 +3,13 @@
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
 
-/// A way to replicate the counter.
+/// A replication strategy. Each step of the lesson implements this trait.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// A message from node to node, of type `gossip`.
+    /// The body of the `gossip` messages that nodes exchange.
     type Message: DeserializeOwned + 'static;
 
     /// Applies a client's addition.
@@ -25,12 +25,13 @@ pub trait Step: 'static {
     /// Panics if the counter does not fit in 64 bits.
     fn value(&self) -> i64;
 
-    /// Returns the same as [`value`](Self::value). A step overrides it to count beyond 64 bits.
+    /// Returns the counter as a 128-bit integer. The default calls [`value`](Self::value). Override it to support
+    /// values beyond 64 bits.
     fn wide_value(&self) -> i128 {
         self.value().into()
     }
 
-    /// Returns the state that the player and the book display.
+    /// Returns the node's state for display in Eddy's player and the browser book.
     fn state(&self, _cx: &Context) -> Value {
         json!({ "value": self.value() })
     }
@@ -44,13 +45,13 @@ pub trait Step: 'static {
 /// # Panics
 ///
 /// Panics if the sum does not fit in 64 bits. A plain `+` would wrap in a release build.
-pub(crate) fn sum(numbers: impl IntoIterator<Item = i64>) -> i64 {
+pub(crate) fn sum_or_panic(numbers: impl IntoIterator<Item = i64>) -> i64 {
     let sum = numbers.into_iter().map(i128::from).sum();
-    narrow(sum).unwrap_or_else(|error| panic!("{}", error.text))
+    try_into_i64(sum).unwrap_or_else(|error| panic!("{}", error.text))
 }
 
 /// Returns a sum as the protocol's 64-bit integer, or an error if it is out of range.
-pub(crate) fn narrow(sum: i128) -> Result<i64> {
+pub(crate) fn try_into_i64(sum: i128) -> Result<i64> {
     i64::try_from(sum).map_err(|_| Error::abort(format!("the sum {sum} does not fit in 64 bits")))
 }
 
@@ -60,10 +61,10 @@ pub(crate) fn narrow(sum: i128) -> Result<i64> {
 pub enum Request<M> {
     /// Adds to the counter.
     Add {
-        /// The amount; negative to subtract.
+        /// The amount to add. A negative amount subtracts.
         delta: i64,
     },
-    /// Returns the counter.
+    /// Reads the counter.
     Read,
     /// A message from another node.
     Gossip(M),
@@ -73,11 +74,11 @@ pub enum Request<M> {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// This node has added the amount. The other nodes learn it later.
+    /// This node has added the amount. The other nodes receive it asynchronously.
     AddOk {},
     /// This node's current value of the counter.
     ReadOk {
-        /// The sum of all adds that this node knows.
+        /// The sum of all adds that this node has seen.
         value: i64,
     },
     /// Acknowledges a message from another node, if that node expects a reply.
@@ -98,7 +99,7 @@ impl<S: Step> Node for StepNode<S> {
                 Reply::AddOk {}
             }
             Request::Read => Reply::ReadOk {
-                value: narrow(self.0.wide_value())?,
+                value: try_into_i64(self.0.wide_value())?,
             },
             Request::Gossip(message) => {
                 self.0.receive(message, cx);

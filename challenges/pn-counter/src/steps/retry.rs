@@ -1,13 +1,13 @@
 //! Step 2: retry every change until it is acknowledged.
 //!
-//! **Wrong**: addition is not idempotent, so a change counts twice if only its acknowledgement was lost.
+//! **Wrong**: addition is not idempotent, so a change is applied twice if it arrives but its acknowledgement is lost.
 
 use glomers::prelude::*;
 
 use crate::steps::changes::{Change, Changes};
 use crate::steps::node::Step;
 
-/// Sends each change in its own message, until it is acknowledged.
+/// Sends each change in its own message, and retries until the message is acknowledged.
 #[derive(Default)]
 pub struct Retry(Changes);
 

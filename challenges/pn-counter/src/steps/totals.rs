@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::steps::node::{Step, sum};
+use crate::steps::node::{Step, sum_or_panic};
 
-/// The time between two messages to the same node.
+/// The interval at which a node sends its total to each peer.
 const PERIOD: Duration = Duration::from_millis(400);
 
-/// The message that carries the total of its sender.
+/// A gossip message with the sender's total.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Total {
@@ -23,31 +23,32 @@ pub struct Total {
 /// Stores the latest total of each node.
 #[derive(Default)]
 pub struct Totals {
-    own: Cell<i64>,
-    others: RefCell<BTreeMap<NodeId, i64>>,
+    own_total: Cell<i64>,
+    other_totals: RefCell<BTreeMap<NodeId, i64>>,
 }
 
 impl Step for Totals {
     type Message = Total;
 
     fn add(&self, delta: i64, _: &Context) {
-        self.own.set(sum([self.own.get(), delta]));
+        self.own_total
+            .set(sum_or_panic([self.own_total.get(), delta]));
     }
 
     fn receive(&self, Total { total }: Total, cx: &Context) {
         let sender = NodeId::from(cx.sender());
-        self.others.borrow_mut().insert(sender, total);
+        self.other_totals.borrow_mut().insert(sender, total);
     }
 
     fn value(&self) -> i64 {
-        let others = self.others.borrow();
-        sum(others.values().copied().chain([self.own.get()]))
+        let other_totals = self.other_totals.borrow();
+        sum_or_panic(other_totals.values().copied().chain([self.own_total.get()]))
     }
 
     async fn background(&self, cx: &Context) {
         loop {
             cx.sleep(PERIOD).await;
-            let total = self.own.get();
+            let total = self.own_total.get();
             for peer in cx.peers() {
                 cx.send(peer, &Total { total });
             }

@@ -1,4 +1,5 @@
-//! Runs the solution and the steps of the lesson against the adversary.
+//! Runs the solution and the steps of the lesson against the adversary,
+//! a nemesis that watches the traffic and attacks the node in charge.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
@@ -6,7 +7,8 @@ use pn_counter::Strategy;
 
 use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
 
-/// Returns a swarm with short runs, which are enough because the protocol has no elections to wait for.
+/// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
+/// protocol has no elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
@@ -25,22 +27,22 @@ fn assert_step_survives(step: Strategy) {
 }
 
 #[test]
-fn rounds_keep_the_sum() {
+fn rounds_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
 }
 
 #[test]
-fn simple_keeps_the_sum() {
+fn simple_strategy_survives_adversary() {
     assert_step_survives(Strategy::Simple);
 }
 
 #[test]
-fn totals_keep_the_sum() {
+fn totals_strategy_survives_adversary() {
     assert_step_survives(Strategy::Totals);
 }
 
 #[test]
-fn double_count_of_retry_is_found() {
+fn adversary_finds_double_counting_in_retry_strategy() {
     assert_finds(swarm(), |config| {
         has_anomaly(&run_step(config, Strategy::Retry))
     });

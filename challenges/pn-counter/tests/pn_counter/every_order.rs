@@ -7,18 +7,22 @@ use eddy_bench::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 
-/// After each schedule the nodes keep running, and then every node must return the sum.
+/// At the end of each schedule, the cluster is left to converge. Every node must then return the sum.
 #[test]
-fn adds_count_once_in_every_schedule() {
+fn sum_is_correct_under_every_schedule() {
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
-    let explored = explore(&scope, |order| {
-        let make = |cx: &Context| PnCounter::new(cx, Windows::every(ROUND));
+    let exploration = explore(&scope, |schedule| {
+        let make_node = |cx: &Context| PnCounter::new(cx, Windows::every(ROUND));
         let load = Load::of(workload::PnCounter)
             .client(0, ["add 1"])
             .client(1, ["add -3"])
             .final_operation("read");
-        order.simulation().nodes(3, make).run(load).assert_valid();
+        schedule
+            .simulation()
+            .nodes(3, make_node)
+            .run(load)
+            .assert_valid();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

@@ -25,10 +25,10 @@ use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
 use eddy_bench::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
-use sums::{NODES, assert_killed_node_counts_once, assert_reads_are_recent};
+use sums::{NODES, assert_kill_loses_only_recent_adds, assert_reads_are_recent};
 
-/// Creates five nodes, with 100 ms of latency between them.
-fn nodes(seed: Seed) -> Simulation {
+/// Creates a five-node cluster with a network latency of 100 ms.
+fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
         .nodes(NODES, |cx: &Context| {
             PnCounter::new(cx, Windows::every(ROUND))
@@ -43,9 +43,9 @@ fn load() -> Load {
 }
 
 #[test]
-fn fault_free_delivery_meets_the_latency_and_message_targets() {
+fn fault_free_run_meets_latency_and_message_targets() {
     for_each_seed(|seed| {
-        let run = nodes(seed).run(load());
+        let run = cluster(seed).run(load());
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() < 0.25, "{}", run.messages_per_op());
@@ -54,9 +54,9 @@ fn fault_free_delivery_meets_the_latency_and_message_targets() {
 }
 
 #[test]
-fn partitions_lose_no_add_and_cost_little() {
+fn partitioned_run_is_valid_and_meets_message_target() {
     for_each_seed(|seed| {
-        let run = nodes(seed)
+        let run = cluster(seed)
             .nemesis(Partition::any().every(secs(10)))
             .run(load());
         run.assert_valid();
@@ -70,7 +70,7 @@ fn partitions_lose_no_add_and_cost_little() {
 fn nodes_catch_up_within_two_seconds_after_a_partition_heals() {
     for_each_seed(|seed| {
         let (from, to) = (secs(5), secs(12));
-        let run = nodes(seed)
+        let run = cluster(seed)
             .nemesis(Partition::halves().between(from, to))
             .run(load());
         run.assert_valid();
@@ -80,9 +80,9 @@ fn nodes_catch_up_within_two_seconds_after_a_partition_heals() {
 }
 
 #[test]
-fn lost_duplicated_and_reordered_messages_do_not_change_the_sum() {
+fn sum_is_correct_on_an_unreliable_network() {
     for_each_seed(|seed| {
-        let run = nodes(seed)
+        let run = cluster(seed)
             .latency(Latency::exponential(ms(100)))
             .nemesis(Loss::of(0.2).always())
             .nemesis(Duplication::of(0.2).always())
@@ -98,32 +98,35 @@ fn lost_duplicated_and_reordered_messages_do_not_change_the_sum() {
 #[test]
 fn paused_node_catches_up() {
     for_each_seed(|seed| {
-        let run = nodes(seed).nemesis(Pause::one().every(secs(2))).run(load());
+        let run = cluster(seed)
+            .nemesis(Pause::one().every(secs(2)))
+            .run(load());
         run.assert_valid();
         assert!(run.pauses() > 0);
     });
 }
 
-/// Adds that a node sent before it was killed count exactly once, regardless of its adds after the restart.
+/// An add that a node replicated before it was killed is counted exactly once, even if the node accepts more adds after
+/// its restart.
 #[test]
-fn killed_node_loses_at_most_a_round_and_counts_nothing_twice() {
+fn kill_loses_only_adds_from_the_last_round() {
     for_each_seed(|seed| {
-        let run = nodes(seed)
+        let run = cluster(seed)
             .nemesis(Kill::one().between(secs(8), secs(9)))
             .run(load());
         assert!(run.failure().is_none(), "{:?}", run.failure());
-        assert_killed_node_counts_once(&run, ROUND + ms(50));
+        assert_kill_loses_only_recent_adds(&run, ROUND + ms(50));
     });
 }
 
 #[test]
-fn idle_counter_is_silent() {
+fn idle_cluster_sends_no_periodic_messages() {
     for_each_seed(|seed| {
-        let messages = |duration| {
-            let run = nodes(seed).run(load().rate(0.0).time_limit(duration));
+        let message_count = |duration| {
+            let run = cluster(seed).run(load().rate(0.0).time_limit(duration));
             assert!(run.failure().is_none(), "{:?}", run.failure());
             run.journal().servers.sent
         };
-        assert_eq!(messages(secs(10)), messages(secs(100)));
+        assert_eq!(message_count(secs(10)), message_count(secs(100)));
     });
 }

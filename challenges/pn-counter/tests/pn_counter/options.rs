@@ -5,10 +5,10 @@ use std::process::Command;
 use eddy_bench::time_limit;
 
 #[test]
-fn option_names_of_other_challenges_are_accepted() {
+fn option_aliases_are_accepted() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_pn-counter"));
     command.args(["--policy", "rounds", "--round-ms", "50"]);
-    // Without input the node exits at once.
+    // The node exits immediately because stdin is empty.
     let output = time_limit::output(&mut command).expect("the binary starts");
     assert!(output.status.success(), "{output:?}");
 }

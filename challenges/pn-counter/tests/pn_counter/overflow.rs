@@ -27,7 +27,7 @@ fn read(node: &mut Driven) -> Value {
 }
 
 /// Runs two nodes for two seconds, and delivers their messages to each other.
-fn exchange(a: &mut Driven, b: &mut Driven) {
+fn exchange_messages(a: &mut Driven, b: &mut Driven) {
     for _ in 0..20 {
         a.run_for(ms(100));
         b.run_for(ms(100));
@@ -41,37 +41,37 @@ fn exchange(a: &mut Driven, b: &mut Driven) {
 }
 
 #[test]
-fn counter_beyond_64_bits_fails_reads_and_loses_no_add() {
+fn overflow_fails_reads_but_keeps_all_adds() {
     let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
-        let make = |cx: &_| PnCounter::new(cx, Windows::every(ROUND));
-        Driven::start(id, &["n0", "n1"], make).expect("the node starts")
+        let make_node = |cx: &_| PnCounter::new(cx, Windows::every(ROUND));
+        Driven::start(id, &["n0", "n1"], make_node).expect("the node starts")
     });
     for _ in 0..3 {
         assert_eq!(add(&mut n0, i64::MAX)["type"], "add_ok");
     }
-    exchange(&mut n0, &mut n1);
-    let refusal = read(&mut n1);
-    assert_eq!(refusal["code"], 14);
+    exchange_messages(&mut n0, &mut n1);
+    let error_reply = read(&mut n1);
+    assert_eq!(error_reply["code"], 14);
     assert_eq!(
-        refusal["text"],
+        error_reply["text"],
         "the sum 27670116110564327421 does not fit in 64 bits"
     );
 
     for _ in 0..3 {
         add(&mut n1, i64::MIN);
     }
-    exchange(&mut n0, &mut n1);
+    exchange_messages(&mut n0, &mut n1);
     assert_eq!(read(&mut n0)["value"], -3);
     assert_eq!(read(&mut n1)["value"], -3);
 }
 
 #[test]
-fn add_that_overflows_an_early_step_fails_and_changes_nothing() {
-    let make = |_: &_| StepNode(Changes::default());
-    let mut node = Driven::start("n0", &["n0"], make).expect("the node starts");
+fn changes_strategy_rejects_overflowing_add() {
+    let make_node = |_: &_| StepNode(Changes::default());
+    let mut node = Driven::start("n0", &["n0"], make_node).expect("the node starts");
     add(&mut node, i64::MAX);
-    let refusal = add(&mut node, 1);
-    let text = refusal["text"].as_str().expect("an error");
+    let error_reply = add(&mut node, 1);
+    let text = error_reply["text"].as_str().expect("an error");
     assert!(text.contains("does not fit in 64 bits"), "{text}");
     assert_eq!(read(&mut node)["value"], i64::MAX);
 }

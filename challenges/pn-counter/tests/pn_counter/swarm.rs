@@ -6,7 +6,7 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use pn_counter::PnCounter;
 
-/// Returns a swarm with all faults except crashes, which lose the adds that only the crashed node held.
+/// Returns a swarm with all faults except crashes. A crash would lose the adds that the node has not replicated yet.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::PnCounter)
         .nodes(1..=9)
@@ -27,11 +27,11 @@ pub fn run(config: &Configuration) -> Run {
 }
 
 #[test]
-fn random_faults_keep_the_sum() {
+fn sum_is_correct_under_random_faults() {
     swarm().for_each(10, |config| run(config).assert_valid());
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, run);
 }

@@ -1,4 +1,4 @@
-//! Step 3: the wall clock instead of a counter, because time advances while a node is down.
+//! Step 3: use the wall clock instead of a counter, because time advances while a node is down.
 //!
 //! **Wrong**: two requests in the same millisecond get the same ID.
 
@@ -6,7 +6,7 @@ use glomers::prelude::*;
 
 use crate::steps::node::Step;
 
-/// Issues the node's name and its wall clock in milliseconds.
+/// Builds each ID from the node's name and the wall-clock time in milliseconds.
 pub struct Clock;
 
 impl Step for Clock {

@@ -21,13 +21,13 @@ pub enum Reply {
     },
 }
 
-/// A way to build IDs.
+/// An ID generation strategy. Each early step of the lesson implements this trait.
 pub trait Step: 'static {
     /// Returns the next ID.
     fn generate(&self, cx: &Context) -> String;
 }
 
-/// A node that issues the IDs of a step.
+/// A node that generates IDs with the given [`Step`].
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

@@ -6,17 +6,17 @@ use glomers::prelude::*;
 
 use crate::steps::node::Step;
 
-/// Issues the node's name and a strictly increasing timestamp.
+/// Builds each ID from the node's name and a strictly increasing timestamp.
 #[derive(Default)]
 pub struct Timestamp {
-    last: Cell<u128>,
+    last_timestamp: Cell<u128>,
 }
 
 impl Step for Timestamp {
     fn generate(&self, cx: &Context) -> String {
         let now = cx.wall_clock().as_millis();
-        let timestamp = now.max(self.last.get() + 1);
-        self.last.set(timestamp);
+        let timestamp = now.max(self.last_timestamp.get() + 1);
+        self.last_timestamp.set(timestamp);
         format!("{}-{timestamp}", cx.id())
     }
 }

@@ -1,4 +1,5 @@
-//! Tests the solution and the lesson's steps against the adversary.
+//! Tests the solution and the lesson's steps against the adversary,
+//! a nemesis that watches the traffic and attacks the node in charge.
 
 use eddy_bench::simulation::{FaultKind, secs};
 use glomers::Context;
@@ -6,11 +7,11 @@ use unique_ids::Strategy;
 
 use crate::attack::{Traffic, assert_survives};
 
-fn assert_step_survives(step: Strategy, excluded: &[FaultKind]) {
+fn assert_step_survives(step: Strategy, excluded_faults: &[FaultKind]) {
     let swarm = crate::swarm()
         .rate(50.0..=100.0)
         .time_limit(secs(6), secs(1))
-        .without(excluded);
+        .without(excluded_faults);
     assert_survives(swarm, Traffic::NoneBetweenNodes, |config| {
         config
             .simulation()

@@ -16,7 +16,7 @@ use unique_ids::UniqueIds;
 
 /// A running node with a clock that the test sets.
 struct TestNode {
-    node: String,
+    node_id: String,
     clock: Rc<Cell<Duration>>,
     to_node: UnboundedSender<Vec<u8>>,
     from_node: UnboundedReceiver<String>,
@@ -38,7 +38,7 @@ impl TestNode {
         };
         let task = tokio::task::spawn_local(glomers::serve(link, seams, UniqueIds::new));
         let mut test_node = Self {
-            node: node.to_owned(),
+            node_id: node.to_owned(),
             clock,
             to_node,
             from_node,
@@ -51,7 +51,7 @@ impl TestNode {
     }
 
     async fn call(&mut self, body: Value) -> Value {
-        let request = json!({"src": "c1", "dest": self.node, "body": body});
+        let request = json!({"src": "c1", "dest": self.node_id, "body": body});
         self.to_node.send(request.to_string().into_bytes()).unwrap();
         let reply: Value = serde_json::from_str(&self.from_node.recv().await.unwrap()).unwrap();
         reply["body"].clone()
@@ -70,7 +70,7 @@ impl TestNode {
     }
 }
 
-fn in_virtual_time(test: impl AsyncFnOnce()) {
+fn run_in_virtual_time(test: impl AsyncFnOnce()) {
     let runtime = Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
@@ -81,20 +81,28 @@ fn in_virtual_time(test: impl AsyncFnOnce()) {
 
 #[test]
 fn id_contains_time_count_and_node() {
-    in_virtual_time(async || {
+    run_in_virtual_time(async || {
         let mut n2 = TestNode::start("n2", 1).await;
-        let first = n2.generate(0x1234_5678).await;
-        let second = n2.generate(0x1234_5678).await;
-        assert_eq!(first.len(), 32);
-        assert_eq!(first[..20], *"00001234567800000002", "time, count and node");
-        assert_eq!(second[..20], *"00001234567800010002");
-        assert_eq!(first[20..], second[20..], "both have the same incarnation");
+        let first_id = n2.generate(0x1234_5678).await;
+        let second_id = n2.generate(0x1234_5678).await;
+        assert_eq!(first_id.len(), 32);
+        assert_eq!(
+            first_id[..20],
+            *"00001234567800000002",
+            "time, count and node"
+        );
+        assert_eq!(second_id[..20], *"00001234567800010002");
+        assert_eq!(
+            first_id[20..],
+            second_id[20..],
+            "both have the same incarnation"
+        );
     });
 }
 
 #[test]
-fn ids_of_one_incarnation_increase_while_the_clock_steps_back() {
-    in_virtual_time(async || {
+fn ids_increase_when_the_clock_jumps_backward() {
+    run_in_virtual_time(async || {
         let mut node = TestNode::start("n0", 1).await;
         let mut ids = Vec::new();
         for clock_ms in [5000, 5000, 4000, 0, 4999, 5000, 5001, 3] {
@@ -106,34 +114,37 @@ fn ids_of_one_incarnation_increase_while_the_clock_steps_back() {
 
 #[test]
 fn counter_overflow_carries_into_the_next_millisecond() {
-    in_virtual_time(async || {
+    run_in_virtual_time(async || {
         let mut node = TestNode::start("n0", 1).await;
-        let mut last = node.generate(7).await;
+        let mut previous_id = node.generate(7).await;
         for _ in 0..70_000 {
             let id = node.generate(7).await;
-            assert!(last < id);
-            last = id;
+            assert!(previous_id < id);
+            previous_id = id;
         }
-        assert_eq!(last[..12], *"000000000008");
+        assert_eq!(previous_id[..12], *"000000000008");
         let id = node.generate(8).await;
-        assert!(last < id, "the clock catches up without repeating an id");
+        assert!(
+            previous_id < id,
+            "the clock catches up without repeating an id"
+        );
     });
 }
 
 #[test]
-fn ids_of_different_nodes_sort_by_time() {
-    in_virtual_time(async || {
+fn ids_from_different_nodes_sort_by_time() {
+    run_in_virtual_time(async || {
         let mut n0 = TestNode::start("n0", 1).await;
         let mut n2 = TestNode::start("n2", 1).await;
-        let early = n2.generate(1000).await;
-        let late = n0.generate(1001).await;
-        assert!(early < late);
+        let earlier_id = n2.generate(1000).await;
+        let later_id = n0.generate(1001).await;
+        assert!(earlier_id < later_id);
     });
 }
 
 #[test]
-fn node_restarted_at_the_same_time_issues_different_ids() {
-    in_virtual_time(async || {
+fn ids_differ_across_restarts_with_a_frozen_clock() {
+    run_in_virtual_time(async || {
         let mut ids = BTreeSet::new();
         for seed in 0..100 {
             let mut node = TestNode::start("n1", seed).await;
@@ -146,17 +157,17 @@ fn node_restarted_at_the_same_time_issues_different_ids() {
     });
 }
 
-/// A step of a random schedule.
+/// An action in a randomly generated schedule.
 #[derive(Clone, Debug)]
-enum Step {
+enum Action {
     Generate { clock_ms: u64 },
     Restart,
 }
 
-fn schedules() -> impl Strategy<Value = Vec<(usize, Step)>> {
-    let generate = (0..50_u64).prop_map(|clock_ms| Step::Generate { clock_ms });
-    let step = prop_oneof![4 => generate, 1 => Just(Step::Restart)];
-    proptest::collection::vec((0..3_usize, step), 1..200)
+fn schedules() -> impl Strategy<Value = Vec<(usize, Action)>> {
+    let generate = (0..50_u64).prop_map(|clock_ms| Action::Generate { clock_ms });
+    let action = prop_oneof![4 => generate, 1 => Just(Action::Restart)];
+    proptest::collection::vec((0..3_usize, action), 1..200)
 }
 
 proptest! {
@@ -166,22 +177,22 @@ proptest! {
     /// of the same node.
     #[test]
     fn ids_are_unique_under_random_clocks_and_restarts(schedule in schedules(), seed in 0..1000_u64) {
-        in_virtual_time(async || {
+        run_in_virtual_time(async || {
             let mut nodes = Vec::new();
             for node in ["n0", "n1", "n2"] {
                 nodes.push(TestNode::start(node, seed).await);
             }
             let mut seeds = seed + 1..;
             let mut ids = BTreeSet::new();
-            for (node, step) in schedule {
-                match step {
-                    Step::Generate { clock_ms } => {
+            for (node, action) in schedule {
+                match action {
+                    Action::Generate { clock_ms } => {
                         let id = nodes[node].generate(clock_ms).await;
                         assert!(ids.insert(id), "an id was issued twice");
                     }
-                    Step::Restart => {
+                    Action::Restart => {
                         let seed = seeds.next().expect("the range is unbounded");
-                        let name = nodes[node].node.clone();
+                        let name = nodes[node].node_id.clone();
                         std::mem::replace(&mut nodes[node], TestNode::start(&name, seed).await).kill();
                     }
                 }

@@ -20,7 +20,7 @@ use eddy_bench::simulation::{
 use eddy_bench::workload;
 use unique_ids::UniqueIds;
 
-fn nodes(seed: Seed) -> Simulation {
+fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
         .nodes(3, UniqueIds::new)
         .latency(Latency::exponential(ms(100)))
@@ -33,50 +33,50 @@ fn load() -> Load {
 }
 
 fn assert_fault_occurred(run: &Run, fault: &str) {
-    let mut faults = run.history().iter().map(|op| &op.f);
-    assert!(faults.any(|f| f == fault), "{fault} never happened");
+    let mut op_names = run.history().iter().map(|op| &op.f);
+    assert!(op_names.any(|f| f == fault), "{fault} never happened");
 }
 
 /// An ID with the times of its request and its reply.
 struct IssuedId<'a> {
-    invoked: Duration,
-    completed: Duration,
+    invoked_at: Duration,
+    completed_at: Duration,
     id: &'a Value,
 }
 
-fn issued(run: &Run) -> Vec<IssuedId<'_>> {
+fn issued_ids(run: &Run) -> Vec<IssuedId<'_>> {
     let pairs = run.history().pairs().filter(|(op, _)| op.is_client());
-    let issued = pairs.filter_map(|(invocation, completion)| {
+    let ids = pairs.filter_map(|(invocation, completion)| {
         let completion = completion.filter(|op| op.kind == Kind::Ok)?;
         Some(IssuedId {
-            invoked: invocation.time,
-            completed: completion.time,
+            invoked_at: invocation.time,
+            completed_at: completion.time,
             id: &completion.value,
         })
     });
-    issued.collect()
+    ids.collect()
 }
 
-/// Asserts that each ID is greater than every ID that any node returned at least 2 ms before it was requested. The
-/// margin allows for the 1 ms resolution of both clocks.
+/// Asserts that IDs sort by real time across all nodes: if ID `a` was returned at least 2 ms before ID `b` was
+/// requested, then `a < b`. The margin allows for the 1 ms resolution of the two nodes' clocks.
 fn assert_sorted_by_time(run: &Run) {
-    let by_invocation = issued(run);
-    let mut by_completion: Vec<&IssuedId> = by_invocation.iter().collect();
-    by_completion.sort_by_key(|issued| issued.completed);
-    let mut earlier_ids = by_completion.into_iter().peekable();
-    let mut greatest = None;
+    let ids_by_invocation = issued_ids(run);
+    let mut ids_by_completion: Vec<&IssuedId> = ids_by_invocation.iter().collect();
+    ids_by_completion.sort_by_key(|issued_id| issued_id.completed_at);
+    let mut earlier_ids = ids_by_completion.into_iter().peekable();
+    let mut max_earlier_id = None;
     let mut compared_count = 0;
-    for issued in &by_invocation {
+    for issued_id in &ids_by_invocation {
         while let Some(earlier) =
-            earlier_ids.next_if(|candidate| candidate.completed + ms(2) <= issued.invoked)
+            earlier_ids.next_if(|candidate| candidate.completed_at + ms(2) <= issued_id.invoked_at)
         {
-            greatest = greatest.max(Some(earlier.id));
+            max_earlier_id = max_earlier_id.max(Some(earlier.id));
         }
-        compared_count += usize::from(greatest.is_some());
+        compared_count += usize::from(max_earlier_id.is_some());
         assert!(
-            greatest < Some(issued.id),
-            "{} came after {greatest:?}",
-            issued.id
+            max_earlier_id < Some(issued_id.id),
+            "{} came after {max_earlier_id:?}",
+            issued_id.id
         );
     }
     assert!(
@@ -89,7 +89,7 @@ fn assert_sorted_by_time(run: &Run) {
 #[test]
 fn partition_does_not_affect_availability_or_order() {
     for_seeds(2, |seed| {
-        let run = nodes(seed)
+        let run = cluster(seed)
             .nemesis(Partition::any().every(secs(10)))
             .run(load().rate(1000.0).time_limit(secs(30)));
         run.assert_valid();
@@ -102,7 +102,7 @@ fn partition_does_not_affect_availability_or_order() {
 #[test]
 fn nodes_send_no_messages_to_each_other() {
     for_each_seed(|seed| {
-        let run = nodes(seed).run(load());
+        let run = cluster(seed).run(load());
         run.assert_valid();
         assert_eq!(run.journal().servers.sent, 0);
     });
@@ -110,31 +110,31 @@ fn nodes_send_no_messages_to_each_other() {
 
 /// Clocks are skewed by up to 3 s and jump often, both backward and forward.
 #[test]
-fn ids_are_unique_while_clocks_step_back() {
+fn ids_are_unique_when_clocks_jump_backward() {
     for_each_seed(|seed| {
-        let run = nodes(seed)
+        let run = cluster(seed)
             .nemesis(ClockSkew::up_to_ms(3000).every(ms(300)))
             .run(load());
         run.assert_valid();
         assert_fault_occurred(&run, "bump-clock");
         assert_eq!(run.ok_fraction(), 1.0);
-        let ids = issued(&run);
+        let ids = issued_ids(&run);
         let inversions = ids
             .windows(2)
             .filter(|pair| pair[0].id > pair[1].id)
             .count();
         assert!(
             inversions > 100,
-            "clocks hardly differ: {inversions} steps back"
+            "too little clock skew: only {inversions} ids are out of order"
         );
     });
 }
 
 /// A restarted node has forgotten which IDs it issued, and its clock may repeat earlier readings.
 #[test]
-fn ids_stay_unique_after_a_restart_at_an_earlier_time() {
+fn ids_are_unique_despite_restarts_and_clock_skew() {
     for_each_seed(|seed| {
-        let run = nodes(seed)
+        let run = cluster(seed)
             .nemesis(Kill::of(Target::Minority).every(ms(500)))
             .nemesis(ClockSkew::up_to_ms(500).every(ms(300)))
             .run(load());
@@ -145,9 +145,11 @@ fn ids_stay_unique_after_a_restart_at_an_earlier_time() {
 }
 
 #[test]
-fn restarted_node_issues_ids_that_sort_by_time() {
+fn ids_sort_by_time_across_restarts() {
     for_each_seed(|seed| {
-        let run = nodes(seed).nemesis(Kill::one().every(ms(500))).run(load());
+        let run = cluster(seed)
+            .nemesis(Kill::one().every(ms(500)))
+            .run(load());
         run.assert_valid();
         assert!(run.kills() > 5, "{} kills", run.kills());
         assert_sorted_by_time(&run);
@@ -158,7 +160,7 @@ fn restarted_node_issues_ids_that_sort_by_time() {
 #[test]
 fn paused_node_answers_in_order_after_resuming() {
     for_each_seed(|seed| {
-        let run = nodes(seed)
+        let run = cluster(seed)
             .nemesis(Pause::one().every(secs(1)))
             .run(load().fault_free_tail(secs(1)));
         run.assert_valid();
@@ -170,17 +172,17 @@ fn paused_node_answers_in_order_after_resuming() {
 
 /// Explores every interleaving of four requests to two nodes, with a crash at any point.
 #[test]
-fn ids_are_unique_in_every_order() {
+fn ids_are_unique_under_every_schedule() {
     let scope = Scope::new().crashes(1);
     let scope = scope.or_in_sim(|scope| scope.crashes(2));
-    let explored = explore(&scope, |order| {
+    let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::UniqueIds)
             .client(0, ["generate"; 2])
             .client(1, ["generate"; 2]);
-        let simulation = order.simulation().nodes(2, UniqueIds::new);
+        let simulation = schedule.simulation().nodes(2, UniqueIds::new);
         simulation.run(load).assert_safe();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }
 
 fn swarm() -> Swarm {
@@ -200,6 +202,6 @@ fn ids_are_unique_under_random_faults() {
 }
 
 #[test]
-fn same_seed_gives_same_messages() {
+fn same_seed_produces_same_messages() {
     swarm().assert_repeatable(2, run);
 }

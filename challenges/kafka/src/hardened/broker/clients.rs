@@ -11,44 +11,53 @@ use super::Broker;
 use crate::hardened::link::BACKGROUND_SEND_DELAY;
 use crate::hardened::placement;
 
-/// Largest number of messages of one key in the reply to a poll.
+/// The maximum number of messages per key in a poll reply.
 const MAX_POLL_MESSAGES: usize = 1000;
 
-/// An unanswered send, for [`Broker::withdraw`].
+/// A handle to a pending send. Pass it to [`Broker::withdraw`] to cancel the send.
 #[derive(Clone, Copy, Debug)]
 pub struct Ticket {
-    shard: usize,
-    number: u64,
+    shard_index: usize,
+    id: u64,
 }
 
 impl Broker {
-    /// Accepts a message for a log. Its offset is sent on the channel once it is committed.
+    /// Submits a message to the log of `key`. The returned channel yields the message's offset once it is committed.
     pub fn submit(
         &mut self,
         key: Rc<str>,
         msg: Value,
         now: Instant,
     ) -> (Ticket, oneshot::Receiver<u64>) {
-        let shard = self.shard_of(&key);
-        let (number, offset) = self.shards[shard].requests.hold(key, msg);
-        self.release(shard, now);
-        (Ticket { shard, number }, offset)
+        let shard_index = self.shard_of(&key);
+        let (ticket_id, offset_receiver) = self.shards[shard_index].requests.hold(key, msg);
+        self.release_held_requests(shard_index, now);
+        (
+            Ticket {
+                shard_index,
+                id: ticket_id,
+            },
+            offset_receiver,
+        )
     }
 
-    /// Withdraws a send that has not left this node, and returns whether it could be withdrawn.
+    /// Cancels a send if the broker is still holding it back. Returns whether the send was canceled.
     pub fn withdraw(&mut self, ticket: Ticket) -> bool {
-        self.shards[ticket.shard].requests.withdraw(ticket.number)
+        self.shards[ticket.shard_index].requests.withdraw(ticket.id)
     }
 
     /// Returns this node's committed messages, starting at the given offsets. Keys without such messages are omitted.
-    pub fn poll(&self, from: &BTreeMap<Rc<str>, u64>) -> BTreeMap<Rc<str>, Vec<(u64, Value)>> {
-        let tail = |(key, from): (&Rc<str>, &u64)| {
+    pub fn poll(
+        &self,
+        start_offsets: &BTreeMap<Rc<str>, u64>,
+    ) -> BTreeMap<Rc<str>, Vec<(u64, Value)>> {
+        let read_log = |(key, start): (&Rc<str>, &u64)| {
             let journal = &self.shards[self.shard_of(key)].journal;
-            let messages = journal.read(key, *from, MAX_POLL_MESSAGES)?.into_iter();
+            let messages = journal.read(key, *start, MAX_POLL_MESSAGES)?.into_iter();
             let messages = messages.map(|(offset, msg)| (offset, msg.clone()));
             Some((key.clone(), messages.collect()))
         };
-        from.iter().filter_map(tail).collect()
+        start_offsets.iter().filter_map(read_log).collect()
     }
 
     /// Commits consumers' offsets locally, and schedules their replication. The highest offset wins.
@@ -58,7 +67,7 @@ impl Broker {
                 continue;
             }
             for link in self.other_links() {
-                link.offsets.insert(key.clone(), None);
+                link.unacked_offsets.insert(key.clone(), None);
                 link.send_by(now + BACKGROUND_SEND_DELAY);
             }
         }
@@ -72,7 +81,7 @@ impl Broker {
         entries.collect()
     }
 
-    /// Raises a committed offset, and returns whether it was lower.
+    /// Raises the committed offset of `key` to `offset`. Returns whether the stored offset changed.
     pub(super) fn raise_offset(&mut self, key: &Rc<str>, offset: u64) -> bool {
         match self.offsets.get_mut(key) {
             Some(current) if *current >= offset => false,

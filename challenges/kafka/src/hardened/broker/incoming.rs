@@ -10,7 +10,7 @@ use crate::hardened::journal::Entry;
 use crate::hardened::leadership::Member;
 use crate::hardened::link::BACKGROUND_SEND_DELAY;
 use crate::hardened::shard::{Progress, Role};
-use crate::hardened::wire::{Ack, Appended, Batch, Forwarded};
+use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
 impl Broker {
     /// Handles a message from another node. The message is ignored if this broker has not started, or if it is from or
@@ -29,40 +29,40 @@ impl Broker {
         }
         self.links[node].on_message(batch.number, batch.received, now);
         for (shard, leadership) in batch.leaderships {
-            self.adopt(shard, leadership, now);
+            self.apply_leadership(shard, leadership, now);
         }
         for (key, offset) in batch.offsets {
-            self.on_offset(node, &key, offset);
+            self.on_committed_offset(node, &key, offset);
         }
-        for (shard, appended) in batch.appended {
-            self.on_appended(node, shard, appended, now);
+        for (shard, append) in batch.appended {
+            self.on_append_entries(node, shard, append, now);
         }
         for (shard, ack) in batch.acks {
             self.on_ack(node, shard, &ack, now);
         }
-        let within = Duration::from_micros(batch.reply_within_us.unwrap_or(0));
-        for (shard, forwarded) in batch.forwarded {
-            self.on_forwarded(node, shard, forwarded, within, now);
+        let reply_budget = Duration::from_micros(batch.reply_within_us.unwrap_or(0));
+        for (shard, forwarded_requests) in batch.forwarded {
+            self.on_forwarded_requests(node, shard, forwarded_requests, reply_budget, now);
         }
         if batch.reply_within_us.is_some() {
-            self.links[node].reply_within(within, now);
+            self.links[node].reply_within(reply_budget, now);
         }
         for shard in 0..self.shards.len() {
-            self.release(shard, now);
+            self.release_held_requests(shard, now);
         }
     }
 
-    /// Handles the first message from a new incarnation of another node, which starts without data.
+    /// Handles the first message from a new incarnation of another node, which has lost its data in the restart.
     fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
-        // Check membership at once, because it may have relied on the previous incarnation.
-        self.check_at = now;
+        // Check membership immediately, because leadership records may still list the previous incarnation.
+        self.membership_check_at = now;
         if incarnation == 1 {
             self.links[node].incarnation = incarnation;
             return;
         }
-        self.links[node].restart(incarnation, now);
+        self.links[node].reset_for_incarnation(incarnation, now);
         let known_offsets = self.offsets.keys().map(|key| (key.clone(), None));
-        self.links[node].offsets = known_offsets.collect();
+        self.links[node].unacked_offsets = known_offsets.collect();
         for shard in &mut self.shards {
             if let Role::Leader(leader) = &mut shard.role {
                 leader.progress[node] = Progress::default();
@@ -70,8 +70,9 @@ impl Broker {
         }
     }
 
-    /// Merges a committed offset from another node, and relays it to the remaining nodes if it is new.
-    fn on_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
+    /// Merges a committed offset from another node. If the offset is new, queues it to be relayed to the remaining
+    /// nodes.
+    fn on_committed_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
         if self.raise_offset(key, offset) {
             for link in self.other_links() {
                 link.relayed_offsets.insert(key.clone());
@@ -82,23 +83,30 @@ impl Broker {
         }
     }
 
-    /// Follower: replicates the leader's entries, unless that leader is fenced.
-    fn on_appended(&mut self, node: usize, number: usize, appended: Appended, now: Instant) {
+    /// On a follower, appends the entries from the leader. Ignores entries from a leader that has been fenced.
+    fn on_append_entries(
+        &mut self,
+        node: usize,
+        shard_index: usize,
+        append: AppendEntries,
+        now: Instant,
+    ) {
         let sender = self.member(node);
-        let shard = &mut self.shards[number];
+        let shard = &mut self.shards[shard_index];
         let Some(leadership) = &shard.leadership else {
             return;
         };
-        if appended.epoch < leadership.epoch {
-            self.links[node].stale_leaderships.insert(number);
+        if append.epoch < leadership.epoch {
+            self.links[node].stale_leaderships.insert(shard_index);
             self.links[node].send_by(now);
             return;
         }
-        let is_leader = appended.epoch == leadership.epoch && leadership.leader == sender;
-        if !is_leader || shard.is_taking_over(self.me) {
+        let is_from_current_leader =
+            append.epoch == leadership.epoch && leadership.leader == sender;
+        if !is_from_current_leader || shard.is_taking_over(self.me) {
             return;
         }
-        let committed = shard.replicate(appended, self.me);
+        let committed_entries = shard.append_from_leader(append, self.me);
         if let Role::Follower(follower) = &shard.role {
             let delay = if follower.needs_resend {
                 Duration::ZERO
@@ -107,71 +115,71 @@ impl Broker {
             };
             self.links[node].send_by(now + delay);
         }
-        self.resolve(number, &committed, now);
+        self.reply_to_clients(shard_index, &committed_entries, now);
     }
 
-    /// Leader: records an acknowledgement of a follower.
-    fn on_ack(&mut self, node: usize, number: usize, ack: &Ack, now: Instant) {
-        let shard = &mut self.shards[number];
-        let is_new = shard.record_ack(node, ack);
+    /// On the leader, records a follower's acknowledgement.
+    fn on_ack(&mut self, node: usize, shard_index: usize, ack: &Ack, now: Instant) {
+        let shard = &mut self.shards[shard_index];
+        let made_progress = shard.record_ack(node, ack);
         match (&mut shard.role, &shard.leadership) {
             (Role::Leader(leader), Some(leadership)) => {
                 let round_trip = self.links[node].round_trip();
-                leader.update_retry(node, leadership.version, is_new, round_trip, now);
+                leader.update_retry(node, leadership.version, made_progress, round_trip, now);
                 if ack.resend {
                     self.links[node].send_by(now);
                 } else if leader.progress[node].sent < shard.journal.len() {
                     // Schedule the next batch of entries for a node that is catching up.
                     self.links[node].send_by(now + BACKGROUND_SEND_DELAY);
                 }
-                self.commit_replicated(number, now);
+                self.commit_replicated(shard_index, now);
             }
             (Role::Follower(_), Some(leadership)) if ack.epoch < leadership.epoch => {
-                self.links[node].stale_leaderships.insert(number);
+                self.links[node].stale_leaderships.insert(shard_index);
                 self.links[node].send_by(now);
             }
             _ => {}
         }
     }
 
-    /// Leader: appends requests that another node forwarded, and schedules their replication so that the node gets its
-    /// reply `within` this time.
-    fn on_forwarded(
+    /// On the leader, appends the requests that `node` forwarded. Schedules their replication so that `node` gets its
+    /// reply within `reply_budget`.
+    fn on_forwarded_requests(
         &mut self,
         node: usize,
-        number: usize,
-        forwarded: Forwarded,
-        within: Duration,
+        shard_index: usize,
+        forwarded_requests: ForwardedRequests,
+        reply_budget: Duration,
         now: Instant,
     ) {
         let origin = self.member(node);
-        let shard = &mut self.shards[number];
-        if !shard.is_led_here() {
-            self.links[node].stale_leaderships.insert(number);
-            self.links[node].send_by(now + within);
+        let shard = &mut self.shards[shard_index];
+        if !shard.is_leader() {
+            self.links[node].stale_leaderships.insert(shard_index);
+            self.links[node].send_by(now + reply_budget);
             return;
         }
-        let mut is_new = false;
-        for (number, (key, msg)) in (forwarded.first..).zip(forwarded.requests) {
-            is_new |= shard.journal.append_next(Entry {
+        let mut has_new_entries = false;
+        for (number, (key, msg)) in (forwarded_requests.first..).zip(forwarded_requests.requests) {
+            has_new_entries |= shard.journal.append_next(Entry {
                 key,
                 msg,
                 origin,
                 number,
             });
         }
-        if !is_new {
+        if !has_new_entries {
             return;
         }
         if !shard.commits_on_receipt(self.me, origin) {
-            for member in self.other_required_members(number) {
-                // Half of the remaining time is for batching on the way to the members, which
-                // answer at once.
-                let at = now + within / 2;
-                self.links[member.node].request_by(at, at);
+            for member in self.other_required_members(shard_index) {
+                // Spend half of the remaining budget on batching the entries for the followers. The followers reply
+                // without delay.
+                let send_at = now + reply_budget / 2;
+                self.links[member.node].request_by(send_at, send_at);
             }
         }
-        self.replicate(number, now);
+        self.schedule_replication(shard_index, now);
     }
 
     /// Returns the latest known incarnation of a node.

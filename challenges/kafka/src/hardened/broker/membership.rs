@@ -1,4 +1,5 @@
-//! Membership of a shard: detecting failed nodes, and proposing and adopting leadership records.
+//! Manages the membership of each shard: detects failed nodes, proposes new leadership records and applies them. A
+//! leadership record names a shard's leader and its in-sync replicas, and is stored in lin-kv.
 
 use std::time::Duration;
 
@@ -8,67 +9,82 @@ use super::Broker;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::link::DEAD_AFTER;
 use crate::hardened::placement;
-use crate::hardened::shard::{Pending, Role};
+use crate::hardened::shard::{PendingProposal, Role};
 
-/// The delay between the takeover attempts of consecutive successors to a leader.
+/// How much longer each in-sync follower waits than the previous one before it tries to replace a dead leader.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 
-/// How long a node that can reach only a minority waits before it replaces silent members. In a partition, the majority
-/// has taken over by then, so its clients can reach the leaders. A longer delay would prolong the outage if most nodes
-/// really are dead.
+/// How long a node that can reach only a minority waits before it replaces silent members. In a partition, this lets
+/// the majority side take over first, so that the clients on that side can reach the leaders. A longer delay would
+/// prolong the outage if most nodes really are dead.
 const MINORITY_DELAY: Duration = Duration::from_secs(4);
 
-/// Interval at which a node asks lin-kv for the current record while the leader seems dead.
-const INQUIRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval at which a node fetches the current record from lin-kv while the leader appears to be dead.
+const RECORD_PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Delay before a proposal is retried after an error from lin-kv.
 const PROPOSAL_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Reactions to a changed record, and to the outcome of a proposal.
+/// Handling of new leadership records and of proposal outcomes.
 impl Broker {
-    /// Adopts a leadership record if it is newer than the one known.
-    pub(super) fn adopt(&mut self, number: usize, newer: Leadership, now: Instant) {
-        let nodes = self.shards.len();
-        let shard = &mut self.shards[number];
+    /// Applies a leadership record if it is newer than this node's current record.
+    pub(super) fn apply_leadership(
+        &mut self,
+        shard_index: usize,
+        new_record: Leadership,
+        now: Instant,
+    ) {
+        let node_count = self.shards.len();
+        let shard = &mut self.shards[shard_index];
         let current_record = shard.leadership.as_ref();
-        if current_record.is_some_and(|current_record| current_record.version >= newer.version) {
+        if current_record.is_some_and(|current_record| current_record.version >= new_record.version)
+        {
             return;
         }
-        let (version, leader) = (newer.version, newer.leader);
+        let (version, leader) = (new_record.version, new_record.leader);
         if version > 0 {
-            let in_sync: Vec<_> = newer.in_sync.iter().map(|m| m.node).collect();
-            self.log.push(format!(
-                "shard {number}, version {version}: led by n{} in epoch {}, in sync {in_sync:?}",
-                leader.node, newer.epoch,
+            let in_sync: Vec<_> = new_record
+                .in_sync
+                .iter()
+                .map(|member| member.node)
+                .collect();
+            self.log_lines.push(format!(
+                "shard {shard_index}, version {version}: led by n{} in epoch {}, in sync {in_sync:?}",
+                leader.node, new_record.epoch,
             ));
         }
-        let epoch_begins = shard.adopt(newer, self.me, nodes);
-        if !shard.is_led_here() {
-            // Requests that were in flight to another leader must go to this one.
-            let is_waiting = !shard.requests.is_empty();
-            if epoch_begins && is_waiting && leader.node != self.me.node {
+        let is_new_epoch = shard.apply_leadership(new_record, self.me, node_count);
+        if !shard.is_leader() {
+            // Resend the requests that were in flight to the previous leader.
+            let has_pending_requests = !shard.requests.is_empty();
+            if is_new_epoch && has_pending_requests && leader.node != self.me.node {
                 self.links[leader.node].request_by(now, now);
             }
             return;
         }
-        if epoch_begins && version > 0 {
-            self.append_own(number);
+        if is_new_epoch && version > 0 {
+            self.append_local_requests(shard_index);
             for link in self.other_links() {
                 link.request_by(now, now);
             }
         }
-        self.replicate(number, now);
+        self.schedule_replication(shard_index, now);
     }
 
-    /// Handles the outcome of a proposal, which is the current record in lin-kv.
-    pub fn on_decided(&mut self, proposal: &Proposal, leadership: Leadership, now: Instant) {
+    /// Handles the outcome of a proposal. `leadership` is the record that lin-kv now holds.
+    pub fn on_proposal_decided(
+        &mut self,
+        proposal: &Proposal,
+        leadership: Leadership,
+        now: Instant,
+    ) {
         let shard = proposal.shard;
-        // A different proposal may be pending by now, and this outcome does not apply to it.
+        // A different proposal may be pending by now. Clear only the proposal that was decided.
         self.shards[shard]
             .pending
             .take_if(|pending| pending.proposal == *proposal);
-        self.adopt(shard, leadership, now);
-        self.release(shard, now);
+        self.apply_leadership(shard, leadership, now);
+        self.release_held_requests(shard, now);
     }
 
     /// Handles an error from lin-kv. The change may have been made despite the error, so the proposal stays pending and
@@ -81,13 +97,13 @@ impl Broker {
     }
 }
 
-/// The conditions under which a record must change.
+/// Deciding when to propose a new leadership record.
 impl Broker {
     /// Proposes a new record if the shard has lost its leader, or if the leader can remove dead
     /// members or add members that have caught up.
-    pub(super) fn check_membership(&mut self, number: usize, now: Instant) {
-        let shard = &mut self.shards[number];
-        let Some(from) = shard.leadership.clone() else {
+    pub(super) fn check_membership(&mut self, shard_index: usize, now: Instant) {
+        let shard = &mut self.shards[shard_index];
+        let Some(current_record) = shard.leadership.clone() else {
             return;
         };
         if let Some(pending) = &mut shard.pending {
@@ -96,44 +112,44 @@ impl Broker {
             }
             return;
         }
-        let to = if shard.is_led_here() {
-            self.update_in_sync(number, &from, now)
+        let new_record = if shard.is_leader() {
+            self.next_in_sync_record(shard_index, &current_record, now)
         } else {
-            self.take_over(number, &from, now)
+            self.takeover_record(shard_index, &current_record, now)
         };
-        if let Some(to) = to {
+        if let Some(new_record) = new_record {
             let proposal = Proposal {
-                shard: number,
-                from,
-                to,
+                shard: shard_index,
+                from: current_record,
+                to: new_record,
             };
             self.proposals.push_back(proposal.clone());
-            self.shards[number].pending = Some(Pending {
+            self.shards[shard_index].pending = Some(PendingProposal {
                 proposal,
                 retry_at: None,
             });
         }
     }
 
-    /// Leader: returns a new record that drops dead members and adds members that have caught up, or `None` if nothing
-    /// changes.
+    /// On the leader, returns a new record that drops dead members and adds members that have caught up, or `None` if
+    /// nothing changes.
     ///
-    /// A node joins in two steps. First, the leader stops committing entries without it. Then the node is added to the
-    /// record, once it has every entry that may have been committed earlier.
-    fn update_in_sync(
+    /// A node joins in two steps. First, the leader starts to require the node's acknowledgement for every commit. Then
+    /// the node is added to the record, once it has every entry that may have been committed earlier.
+    fn next_in_sync_record(
         &mut self,
-        number: usize,
+        shard_index: usize,
         current_record: &Leadership,
         now: Instant,
     ) -> Option<Leadership> {
-        if !self.failures_are_certain(current_record, now) {
+        if !self.has_ruled_out_isolation(current_record, now) {
             return None;
         }
         let mut in_sync = current_record.in_sync.clone();
         in_sync.retain(|member| self.is_alive(*member, now));
-        let candidate_members = self.candidates(number, &in_sync, now);
-        let shard = &mut self.shards[number];
-        let (len, committed) = (shard.journal.len(), shard.journal.committed());
+        let candidate_members = self.join_candidates(shard_index, &in_sync, now);
+        let shard = &mut self.shards[shard_index];
+        let (len, committed_len) = (shard.journal.len(), shard.journal.committed_len());
         let Role::Leader(leader) = &mut shard.role else {
             return None;
         };
@@ -143,10 +159,10 @@ impl Broker {
         for member in candidate_members {
             let progress = &leader.progress[member.node];
             match leader.joining.get(&member) {
-                None if progress.acked_version.is_some() && progress.acked >= committed => {
+                None if progress.acked_version.is_some() && progress.acked >= committed_len => {
                     leader.joining.insert(member, len);
                 }
-                Some(required) if progress.acked >= *required => in_sync.push(member),
+                Some(required_len) if progress.acked >= *required_len => in_sync.push(member),
                 _ => {}
             }
         }
@@ -156,24 +172,26 @@ impl Broker {
     }
 
     /// Returns the nodes that should join the in-sync replicas, in order of preference.
-    fn candidates(&self, number: usize, in_sync: &[Member], now: Instant) -> Vec<Member> {
-        let others = placement::preference(number, self.shards.len())
+    fn join_candidates(&self, shard_index: usize, in_sync: &[Member], now: Instant) -> Vec<Member> {
+        let other_members = placement::preferred_nodes(shard_index, self.shards.len())
             .filter(|node| *node != self.me.node)
             .map(|node| Member {
                 node,
                 incarnation: self.links[node].incarnation,
             });
-        others
-            .filter(|m| m.incarnation > 0 && self.is_alive(*m, now) && !in_sync.contains(m))
+        other_members
+            .filter(|member| {
+                member.incarnation > 0 && self.is_alive(*member, now) && !in_sync.contains(member)
+            })
             .take(self.settings.replicas.saturating_sub(in_sync.len()))
             .collect()
     }
 
-    /// Follower: returns the record with this node as leader, if the leader is gone and this node
-    /// is the next in order.
-    fn take_over(
+    /// On a follower, returns a record that makes this node the leader, if the leader has failed and this node is next
+    /// in the order of succession. If this node is not in sync, it probes lin-kv for a newer record instead.
+    fn takeover_record(
         &mut self,
-        number: usize,
+        shard_index: usize,
         current_record: &Leadership,
         now: Instant,
     ) -> Option<Leadership> {
@@ -181,69 +199,77 @@ impl Broker {
         if leader.node == self.me.node {
             return None;
         }
-        let is_restarted = self.links[leader.node].incarnation > leader.incarnation;
-        let gone_since = if is_restarted {
-            self.links[leader.node].began_at()
+        let has_restarted = self.links[leader.node].incarnation > leader.incarnation;
+        let leader_failed_at = if has_restarted {
+            self.links[leader.node].first_heard_at()
         } else {
             self.links[leader.node].dead_since(now)?
         };
-        if !current_record.includes(self.me) {
-            return self.inquire(number, current_record, gone_since, now);
+        if !current_record.is_in_sync(self.me) {
+            return self.probe_current_record(shard_index, current_record, leader_failed_at, now);
         }
         let successors = current_record
             .in_sync
             .iter()
             .filter(|member| **member != leader);
         let rank = successors.clone().position(|member| *member == self.me)?;
-        let is_next = now >= gone_since + TAKEOVER_STAGGER * rank as u32;
-        if !is_next || !self.failures_are_certain(current_record, now) {
+        let is_due = now >= leader_failed_at + TAKEOVER_STAGGER * rank as u32;
+        if !is_due || !self.has_ruled_out_isolation(current_record, now) {
             return None;
         }
-        let alive = successors.copied().filter(|m| self.is_alive(*m, now));
-        let mut in_sync: Vec<_> = alive.collect();
+        let live_successors = successors
+            .copied()
+            .filter(|member| self.is_alive(*member, now));
+        let mut in_sync: Vec<_> = live_successors.collect();
         if in_sync.len() < self.settings.quorum() {
             // Nothing can be committed until other nodes have joined. Keep the silent members in sync: they miss no
             // commits until then, and they hold the only other replicas.
-            let silent = current_record
+            let silent_members = current_record
                 .in_sync
                 .iter()
-                .filter(|m| self.may_have_data(m));
-            let silent: Vec<_> = silent.filter(|m| !in_sync.contains(m)).copied().collect();
-            in_sync.extend(silent);
+                .filter(|member| self.may_have_data(member));
+            let silent_members: Vec<_> = silent_members
+                .filter(|member| !in_sync.contains(member))
+                .copied()
+                .collect();
+            in_sync.extend(silent_members);
         }
         // A takeover helps only if other nodes can join, or if the old leader has lost its data.
         let is_responsive = |node: &usize| {
             let link = &self.links[*node];
-            *node != self.me.node && link.acked_at() > gone_since && !link.is_suspect(now)
+            *node != self.me.node && link.acked_at() > leader_failed_at && !link.is_suspect(now)
         };
         let responsive_count = (0..self.shards.len()).filter(is_responsive).count();
-        (is_restarted || 1 + responsive_count >= self.settings.quorum())
-            .then(|| current_record.led_by(self.me, in_sync))
+        (has_restarted || 1 + responsive_count >= self.settings.quorum())
+            .then(|| current_record.with_new_leader(self.me, in_sync))
     }
 
-    /// Follower: returns the unchanged record as a proposal, whose outcome reveals the current record. The leader may
-    /// have added this node to the in-sync replicas and died before announcing it.
+    /// On a follower, returns the unchanged record. Proposing it is a no-op that fetches the current record from
+    /// lin-kv. This is needed because the leader may have added this node to the in-sync replicas and died before
+    /// announcing the change.
     ///
-    /// Also sends the record to the in-sync replicas. If the leader died right after its takeover, they may still
-    /// follow its predecessor, and no other node can replace it.
-    fn inquire(
+    /// Also sends the record to the in-sync replicas. If the leader died right after taking over, they may still be
+    /// following the previous leader, and only they can replace the dead one.
+    fn probe_current_record(
         &mut self,
-        number: usize,
+        shard_index: usize,
         current_record: &Leadership,
-        gone_since: Instant,
+        leader_failed_at: Instant,
         now: Instant,
     ) -> Option<Leadership> {
-        let shard = &mut self.shards[number];
-        if now < shard.last_inquiry_at.unwrap_or(gone_since) + INQUIRY_INTERVAL {
+        let shard = &mut self.shards[shard_index];
+        if now < shard.last_probe_at.unwrap_or(leader_failed_at) + RECORD_PROBE_INTERVAL {
             return None;
         }
-        shard.last_inquiry_at = Some(now);
+        shard.last_probe_at = Some(now);
         let successors = current_record
             .in_sync
             .iter()
             .filter(|member| **member != current_record.leader);
         for member in successors.filter(|member| member.node != self.me.node) {
-            self.links[member.node].stale_leaderships.insert(number);
+            self.links[member.node]
+                .stale_leaderships
+                .insert(shard_index);
             self.links[member.node].send_by(now);
         }
         Some(current_record.clone())
@@ -252,30 +278,33 @@ impl Broker {
 
 /// Detection of failed members.
 impl Broker {
-    /// Returns whether the silent members are dead, as opposed to this node being cut off. To a node that is cut off,
-    /// all peers go silent at about the same time. Every live member must therefore have answered long after the silent
-    /// ones last did. If fewer than a majority of all nodes have answered, this node also waits so that the other side
-    /// can act first.
-    fn failures_are_certain(&self, current_record: &Leadership, now: Instant) -> bool {
-        let others = current_record
+    /// Returns whether this node can conclude that the silent members are dead, rather than that it is itself cut off.
+    /// When a node is cut off, all of its peers go silent at about the same time. So every live member must have
+    /// replied well after the last reply from a silent member. If no majority of all nodes has replied, this node also
+    /// waits for `MINORITY_DELAY`, so that the other side of a partition can act first.
+    fn has_ruled_out_isolation(&self, current_record: &Leadership, now: Instant) -> bool {
+        let other_members = current_record
             .in_sync
             .iter()
-            .filter(|m| m.node != self.me.node);
-        let (live_members, dead): (Vec<&Member>, Vec<&Member>) =
-            others.partition(|m| self.is_alive(**m, now));
+            .filter(|member| member.node != self.me.node);
+        let (live_members, dead_members): (Vec<&Member>, Vec<&Member>) =
+            other_members.partition(|member| self.is_alive(**member, now));
         let acked_at = |member: &Member| self.links[member.node].acked_at();
-        let silent = dead.into_iter().filter(|m| self.may_have_data(m));
-        let Some(silent_since) = silent.map(acked_at).max() else {
+        let silent_members = dead_members
+            .into_iter()
+            .filter(|member| self.may_have_data(member));
+        let Some(silent_since) = silent_members.map(acked_at).max() else {
             return true;
         };
-        let has_answered = |node: usize| {
+        let has_replied = |node: usize| {
             node == self.me.node || self.links[node].acked_at() > silent_since + DEAD_AFTER / 2
         };
-        let count = self.links.len();
-        let reaches_majority = (0..count).filter(|node| has_answered(*node)).count() > count / 2;
+        let node_count = self.links.len();
+        let reaches_majority =
+            (0..node_count).filter(|node| has_replied(*node)).count() > node_count / 2;
         live_members
             .into_iter()
-            .all(|member| has_answered(member.node))
+            .all(|member| has_replied(member.node))
             && (reaches_majority || now >= silent_since + MINORITY_DELAY)
     }
 
@@ -291,8 +320,8 @@ impl Broker {
             return member == self.me;
         }
         let link = &self.links[member.node];
-        let is_present = link.incarnation == member.incarnation
+        let is_same_incarnation = link.incarnation == member.incarnation
             || (link.incarnation == 0 && member.incarnation == 1);
-        is_present && link.dead_since(now).is_none()
+        is_same_incarnation && link.dead_since(now).is_none()
     }
 }

@@ -1,13 +1,13 @@
 //! A broker: the state of one node, and how events change it.
 //!
-//! A broker does not wait, send or read a clock. The caller passes in each event with its time, and
+//! A broker does no I/O and does not read a clock. The caller passes in each event with its time, and
 //! [`Kafka`](crate::Kafka) collects the resulting messages and proposals. The code is divided as follows:
 //!
-//! - this file: start, timers, and the path of a request from held to committed;
-//! - [`clients`]: the requests of clients;
+//! - this file: startup, timers, and the handling of a send until it is committed;
+//! - [`clients`]: client requests;
 //! - [`incoming`] and [`outgoing`]: messages from and to other brokers;
-//! - [`membership`]: which node leads a shard, and which are in sync with it;
-//! - [`state`]: the state that the broker reports.
+//! - [`membership`]: changes to each shard's leader and in-sync replicas;
+//! - [`state`]: the state that the broker reports for display.
 
 mod clients;
 mod incoming;
@@ -24,18 +24,19 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::Settings;
-use crate::hardened::journal::{Committed, Entry};
+use crate::hardened::journal::{CommittedEntry, Entry};
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::link::{BACKGROUND_SEND_DELAY, Link};
 use crate::hardened::shard::{Role, Shard};
 
-/// Interval of the checks for failed nodes.
+/// The interval between checks for failed nodes.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The state of a broker.
 #[derive(Debug)]
 pub struct Broker {
-    /// This node in its current incarnation, which is 0 until lin-kv has registered it.
+    /// This node and its incarnation number, which increases on every restart. The number is 0 until the node has
+    /// registered in lin-kv.
     me: Member,
     settings: Settings,
     shards: Vec<Shard>,
@@ -44,14 +45,14 @@ pub struct Broker {
     /// The highest offset that consumers committed, by key.
     offsets: BTreeMap<Rc<str>, u64>,
     proposals: VecDeque<Proposal>,
-    check_at: Instant,
-    log: Vec<String>,
+    membership_check_at: Instant,
+    log_lines: Vec<String>,
 }
 
 impl Broker {
-    /// Returns the broker of node `node` of `nodes`. Until it is [started](Self::start) it answers
-    /// polls with nothing and holds all sends.
-    pub fn new(node: usize, nodes: usize, settings: Settings) -> Self {
+    /// Creates the broker for the node with index `node`. Until the broker is [started](Self::start), polls return no
+    /// messages and sends are held back.
+    pub fn new(node: usize, node_count: usize, settings: Settings) -> Self {
         let me = Member {
             node,
             incarnation: 0,
@@ -59,102 +60,105 @@ impl Broker {
         Self {
             me,
             settings,
-            shards: (0..nodes).map(|_| Shard::new()).collect(),
+            shards: (0..node_count).map(|_| Shard::new()).collect(),
             links: Vec::new(),
             offsets: BTreeMap::new(),
             proposals: VecDeque::new(),
-            check_at: Instant::now(),
-            log: Vec::new(),
+            membership_check_at: Instant::now(),
+            log_lines: Vec::new(),
         }
     }
 
-    /// Starts an incarnation. The first one assumes the initial leadership records until it
-    /// receives newer ones; a later incarnation has to receive all records from its peers.
+    /// Starts the broker. The first incarnation assumes the initial leadership records until it receives newer ones.
+    /// After a restart, the broker has to learn all records from its peers.
     pub fn start(&mut self, incarnation: u64, now: Instant) {
         self.me.incarnation = incarnation;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
         // Clients may have committed offsets while lin-kv was registering this incarnation.
         for link in &mut self.links {
-            link.offsets = self.offsets.keys().map(|key| (key.clone(), None)).collect();
+            link.unacked_offsets = self.offsets.keys().map(|key| (key.clone(), None)).collect();
         }
-        self.check_at = now;
+        self.membership_check_at = now;
         if incarnation > 1 {
             let line = format!("incarnation {incarnation} starts without data");
-            self.log.push(line);
+            self.log_lines.push(line);
             return;
         }
-        let nodes = self.shards.len();
-        for shard in 0..nodes {
-            let initial = Leadership::initial(shard, nodes, self.settings.replicas);
-            self.adopt(shard, initial, now);
+        let node_count = self.shards.len();
+        for shard in 0..node_count {
+            let initial_record = Leadership::initial(shard, node_count, self.settings.replicas);
+            self.apply_leadership(shard, initial_record, now);
         }
     }
 
-    /// Handles all timers that have fired. [`take_due`](Self::take_due) returns the messages that
-    /// result.
+    /// Handles all timers that have fired. [`take_due_batches`](Self::take_due_batches) returns the resulting messages.
     pub fn handle_timers(&mut self, now: Instant) {
         for node in 0..self.links.len() {
             if node != self.me.node {
-                self.send_again_if_overdue(node, now);
+                self.retransmit_if_overdue(node, now);
             }
         }
-        if self.check_at <= now {
-            self.check_at = now + CHECK_INTERVAL;
+        if self.membership_check_at <= now {
+            self.membership_check_at = now + CHECK_INTERVAL;
             for shard in 0..self.shards.len() {
                 self.check_membership(shard, now);
-                self.release(shard, now);
+                self.release_held_requests(shard, now);
             }
         }
     }
 
-    /// Returns when the next timer fires.
+    /// Returns the deadline of the next timer.
     pub fn wake_at(&self) -> Instant {
         let links = self.links.iter().enumerate();
         let links = links.filter(|(node, _)| *node != self.me.node);
         let links = links.map(|(_, link)| link.wake_at());
-        let shards = self.shards.iter().flat_map(Shard::retries_at);
-        links.chain(shards).fold(self.check_at, Instant::min)
+        let retry_deadlines = self.shards.iter().flat_map(Shard::retry_deadlines);
+        links
+            .chain(retry_deadlines)
+            .fold(self.membership_check_at, Instant::min)
     }
 
-    /// Returns the next change of a leadership record to make in lin-kv. Its outcome is reported
-    /// with [`on_decided`](Self::on_decided) or
-    /// [`on_proposal_failed`](Self::on_proposal_failed).
+    /// Returns the next proposed change to a leadership record. The caller submits it to lin-kv and reports the outcome
+    /// with [`on_proposal_decided`](Self::on_proposal_decided) or [`on_proposal_failed`](Self::on_proposal_failed).
     pub fn take_proposal(&mut self) -> Option<Proposal> {
         self.proposals.pop_front()
     }
 
-    /// Returns whether there is a proposal to take.
+    /// Returns whether a proposal is waiting to be submitted to lin-kv.
     pub fn has_proposal(&self) -> bool {
         !self.proposals.is_empty()
     }
 
     /// Returns the log lines produced since the last call.
-    pub fn take_log(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.log)
+    pub fn take_log_lines(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.log_lines)
     }
 
-    /// Releases the held requests of a shard, if they can be committed soon.
-    fn release(&mut self, number: usize, now: Instant) {
-        if !self.shards[number].requests.is_holding() || !self.can_commit_soon(number, now) {
+    /// Passes a shard's held requests to its leader, which may be this node. Does nothing unless the requests can be
+    /// committed soon.
+    fn release_held_requests(&mut self, shard_index: usize, now: Instant) {
+        if !self.shards[shard_index].requests.has_held_requests()
+            || !self.can_commit_soon(shard_index, now)
+        {
             return;
         }
-        let shard = &mut self.shards[number];
+        let shard = &mut self.shards[shard_index];
         shard.requests.release();
         match shard.remote_leader() {
             Some(leader) => self.links[leader.node].request_within(self.settings.budget, now),
             None => {
-                self.append_own(number);
-                for member in self.other_required_members(number) {
+                self.append_local_requests(shard_index);
+                for member in self.other_required_members(shard_index) {
                     self.links[member.node].request_within(self.settings.budget, now);
                 }
-                self.replicate(number, now);
+                self.schedule_replication(shard_index, now);
             }
         }
     }
 
     /// Returns whether all members needed to commit this node's requests are responsive.
-    fn can_commit_soon(&self, number: usize, now: Instant) -> bool {
-        let shard = &self.shards[number];
+    fn can_commit_soon(&self, shard_index: usize, now: Instant) -> bool {
+        let shard = &self.shards[shard_index];
         let is_responsive = |member: Member| {
             member == self.me
                 || self.is_alive(member, now) && !self.links[member.node].is_suspect(now)
@@ -163,7 +167,7 @@ impl Broker {
             (None, _) => false,
             (Some(leadership), Role::Leader(_)) => {
                 leadership.in_sync.len() >= self.settings.quorum()
-                    && shard.required().all(is_responsive)
+                    && shard.required_members().all(is_responsive)
             }
             (Some(leadership), Role::Follower(_)) => {
                 leadership.leader != self.me && is_responsive(leadership.leader)
@@ -171,11 +175,11 @@ impl Broker {
         }
     }
 
-    /// Leader: appends this node's own requests that are not in the journal.
-    fn append_own(&mut self, number: usize) {
+    /// On the leader, appends the requests from this node's clients that are not yet in the journal.
+    fn append_local_requests(&mut self, shard_index: usize) {
         let Shard {
             requests, journal, ..
-        } = &mut self.shards[number];
+        } = &mut self.shards[shard_index];
         for (number, request) in requests.in_flight() {
             journal.append_next(Entry {
                 key: request.key.clone(),
@@ -186,53 +190,65 @@ impl Broker {
         }
     }
 
-    /// Leader: schedules the new entries for all nodes, and commits what can be committed.
-    fn replicate(&mut self, number: usize, now: Instant) {
+    /// On the leader, schedules the new entries to be sent to all other nodes, and commits the entries that are already
+    /// replicated.
+    fn schedule_replication(&mut self, shard_index: usize, now: Instant) {
         for link in self.other_links() {
             link.send_by(now + BACKGROUND_SEND_DELAY);
         }
-        self.commit_replicated(number, now);
+        self.commit_replicated(shard_index, now);
     }
 
-    /// Leader: commits the entries that all required members have.
-    fn commit_replicated(&mut self, number: usize, now: Instant) {
+    /// On the leader, commits the entries that all required members have.
+    fn commit_replicated(&mut self, shard_index: usize, now: Instant) {
         let (quorum, links) = (self.settings.quorum(), &self.links);
-        let incarnation = |node: usize| links[node].incarnation;
-        let committed = self.shards[number].commit_replicated(self.me, quorum, incarnation);
-        if committed.is_empty() {
+        let incarnation_of = |node: usize| links[node].incarnation;
+        let committed_entries =
+            self.shards[shard_index].commit_replicated(self.me, quorum, incarnation_of);
+        if committed_entries.is_empty() {
             return;
         }
         for link in self.other_links() {
             link.send_by(now + BACKGROUND_SEND_DELAY);
         }
-        let is_only_replica = self.other_required_members(number).is_empty();
-        for Committed { origin, .. } in &committed {
-            // The entry is on all other members, so the client is now waiting only for this message.
-            let shard = &self.shards[number];
+        let is_only_replica = self.other_required_members(shard_index).is_empty();
+        for CommittedEntry { origin, .. } in &committed_entries {
+            // Notify the forwarding node immediately: its client is now waiting only for news of the commit.
+            let shard = &self.shards[shard_index];
             if *origin != self.me && !is_only_replica && !shard.commits_on_receipt(self.me, *origin)
             {
                 self.links[origin.node].send_by(now);
             }
         }
-        self.resolve(number, &committed, now);
+        self.reply_to_clients(shard_index, &committed_entries, now);
     }
 
-    /// Answers the clients of this node whose messages are committed.
-    fn resolve(&mut self, number: usize, committed: &[Committed], now: Instant) {
-        let shard = &mut self.shards[number];
+    /// Replies to this node's clients for the entries that have just been committed.
+    fn reply_to_clients(
+        &mut self,
+        shard_index: usize,
+        committed_entries: &[CommittedEntry],
+        now: Instant,
+    ) {
+        let shard = &mut self.shards[shard_index];
         let leader = shard.remote_leader().map(|leader| leader.node);
         let round_trip = leader.map_or(Duration::ZERO, |leader| self.links[leader].round_trip());
         let requests = &mut shard.requests;
-        for entry in committed.iter().filter(|entry| entry.origin == self.me) {
+        for entry in committed_entries
+            .iter()
+            .filter(|entry| entry.origin == self.me)
+        {
             requests.resolve(entry.number, entry.offset);
-            let awaits = requests.awaits_leader();
-            requests.retry.update(awaits, true, round_trip, now);
+            let is_awaiting_reply = requests.awaits_leader_reply();
+            requests
+                .retry
+                .update(is_awaiting_reply, true, round_trip, now);
         }
     }
 
-    /// Leader: returns the other members that must have an entry before it is committed.
-    fn other_required_members(&self, number: usize) -> Vec<Member> {
-        let required = self.shards[number].required();
+    /// On the leader, returns the other members that must have an entry before it is committed.
+    fn other_required_members(&self, shard_index: usize) -> Vec<Member> {
+        let required = self.shards[shard_index].required_members();
         required.filter(|member| *member != self.me).collect()
     }
 

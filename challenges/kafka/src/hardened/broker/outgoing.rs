@@ -1,4 +1,4 @@
-//! Composes and schedules messages to other brokers.
+//! Builds and schedules messages to other brokers.
 
 use std::time::Duration;
 
@@ -11,61 +11,63 @@ use crate::hardened::wire::Batch;
 
 impl Broker {
     /// Returns the messages that are due, with their destination nodes.
-    pub fn take_due(&mut self, now: Instant) -> Vec<(usize, Batch)> {
-        let mut due = Vec::new();
+    pub fn take_due_batches(&mut self, now: Instant) -> Vec<(usize, Batch)> {
+        let mut due_batches = Vec::new();
         for node in 0..self.links.len() {
             let link = &self.links[node];
             if node != self.me.node && (link.is_due(now) || link.heartbeat_is_due(now)) {
-                due.extend(self.compose(node, now).map(|batch| (node, batch)));
+                due_batches.extend(self.build_batch(node, now).map(|batch| (node, batch)));
             }
         }
-        due
+        due_batches
     }
 
-    /// Returns a message with everything that is pending for a node, or `None` if nothing is.
-    fn compose(&mut self, node: usize, now: Instant) -> Option<Batch> {
+    /// Builds a batch of all pending data for `node`. Returns `None` if there is nothing to send.
+    fn build_batch(&mut self, node: usize, now: Instant) -> Option<Batch> {
         let link = &mut self.links[node];
         let mut batch = Batch {
             incarnation: self.me.incarnation,
             to_incarnation: link.incarnation,
-            received: link.received,
+            received: link.highest_received,
             ..Batch::default()
         };
-        for number in std::mem::take(&mut link.stale_leaderships) {
-            let record = self.shards[number].leadership.clone();
+        for shard_index in std::mem::take(&mut link.stale_leaderships) {
+            let record = self.shards[shard_index].leadership.clone();
             batch
                 .leaderships
-                .extend(record.map(|record| (number, record)));
+                .extend(record.map(|record| (shard_index, record)));
         }
         let round_trip = link.round_trip();
-        for (number, shard) in self.shards.iter_mut().enumerate() {
-            shard.add_pending(self.me, number, node, &mut batch, round_trip, now);
+        for (shard_index, shard) in self.shards.iter_mut().enumerate() {
+            shard.add_pending_data(self.me, shard_index, node, &mut batch, round_trip, now);
         }
         let link = &mut self.links[node];
         let wants_ack = !batch.appended.is_empty()
             || !batch.forwarded.is_empty()
             || !batch.leaderships.is_empty()
-            || !link.offsets.is_empty();
+            || !link.unacked_offsets.is_empty();
         if wants_ack || link.heartbeat_is_due(now) {
             batch.number = Some(link.next_number(now));
-            let relayed = std::mem::take(&mut link.relayed_offsets);
-            link.offsets
-                .extend(relayed.into_iter().map(|key| (key, None)));
+            let relayed_keys = std::mem::take(&mut link.relayed_offsets);
+            link.unacked_offsets
+                .extend(relayed_keys.into_iter().map(|key| (key, None)));
         } else if batch.acks.is_empty() && !link.owes_ack() {
             link.cancel_send();
             return None;
         }
-        for (key, carried_by) in &mut link.offsets {
-            *carried_by = carried_by.or(batch.number);
+        for (key, first_message_number) in &mut link.unacked_offsets {
+            *first_message_number = first_message_number.or(batch.number);
             batch.offsets.insert(key.clone(), self.offsets[key]);
         }
-        batch.reply_within_us = link.on_sent(now).map(|within| within.as_micros() as u64);
+        batch.reply_within_us = link
+            .on_sent(now)
+            .map(|reply_budget| reply_budget.as_micros() as u64);
         link.update_offsets_retry(false, now);
         Some(batch)
     }
 
     /// Schedules a retransmission if a node's acknowledgement is overdue.
-    pub(super) fn send_again_if_overdue(&mut self, node: usize, now: Instant) {
+    pub(super) fn retransmit_if_overdue(&mut self, node: usize, now: Instant) {
         let link = &mut self.links[node];
         let mut is_overdue = link.offsets_retry.take_fired(now);
         for shard in &mut self.shards {
@@ -86,10 +88,10 @@ impl Broker {
 impl Shard {
     /// Adds this shard's pending data for a node to a message. A leader adds entries. A follower adds its
     /// acknowledgement and its clients' requests.
-    fn add_pending(
+    fn add_pending_data(
         &mut self,
         me: Member,
-        number: usize,
+        shard_index: usize,
         node: usize,
         batch: &mut Batch,
         round_trip: Duration,
@@ -101,17 +103,17 @@ impl Shard {
         };
         match &mut self.role {
             Role::Leader(leader) => {
-                if leader.add_unsent(number, node, leadership, &self.journal, batch) {
+                if leader.add_unsent_data(shard_index, node, leadership, &self.journal, batch) {
                     leader.update_retry(node, leadership.version, false, round_trip, now);
                 }
             }
             Role::Follower(follower) if leadership.leader.node == node => {
                 let ack = follower.take_ack(leadership, &self.journal);
                 if let Some(ack) = ack.filter(|_| !is_taking_over) {
-                    batch.acks.push((number, ack));
+                    batch.acks.push((shard_index, ack));
                 }
-                if let Some(forwarded) = self.requests.take_unsent() {
-                    batch.forwarded.push((number, forwarded));
+                if let Some(forwarded_requests) = self.requests.take_unsent() {
+                    batch.forwarded.push((shard_index, forwarded_requests));
                     self.requests.retry.update(true, false, round_trip, now);
                 }
             }

@@ -8,8 +8,8 @@ use glomers::prelude::*;
 use super::Broker;
 use crate::hardened::leadership::Leadership;
 
-/// The maximum number of keys shown. The last keys in sort order are kept.
-const KEYS_MAX: usize = 12;
+/// The maximum number of keys to display. If there are more, only the last keys in sort order are shown.
+const MAX_DISPLAYED_KEYS: usize = 12;
 
 /// A broker's view of the logs.
 #[derive(Debug, Serialize)]
@@ -25,10 +25,11 @@ struct DisplayLog {
     leader: Option<NodeId>,
     /// The in-sync replicas, which are the only nodes that may take over.
     in_sync: Vec<NodeId>,
-    /// The version of the leadership record, which identifies the most recent view.
+    /// The version of the leadership record. If nodes disagree, the highest version is the most recent.
     version: u64,
+    /// The number of committed messages.
     committed: usize,
-    /// Number of messages that not all replicas have, as far as this node knows.
+    /// The number of messages that are not yet committed, as far as this node knows.
     pending: usize,
     /// The offset that consumers committed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -36,29 +37,29 @@ struct DisplayLog {
 }
 
 impl Broker {
-    /// Returns the last few keys, with their leaders and committed log lengths.
+    /// Returns the leader and the log length of up to `MAX_DISPLAYED_KEYS` keys.
     pub fn display_state(&self, nodes: &[NodeId]) -> DisplayState {
         let mut logs: BTreeMap<Rc<str>, DisplayLog> = BTreeMap::new();
         for shard in &self.shards {
-            let empty = self.empty_log(shard.leadership.as_ref(), nodes);
+            let empty_log = self.empty_log(shard.leadership.as_ref(), nodes);
             let journal = &shard.journal;
-            for (key, committed) in journal.lengths() {
+            for (key, committed) in journal.log_lengths() {
                 logs.insert(
                     key.clone(),
                     DisplayLog {
                         committed,
-                        ..empty.clone()
+                        ..empty_log.clone()
                     },
                 );
             }
-            for entry in journal.entries(journal.committed()..journal.len()) {
+            for entry in journal.entries(journal.committed_len()..journal.len()) {
                 let log = logs
                     .entry(entry.key.clone())
-                    .or_insert_with(|| empty.clone());
+                    .or_insert_with(|| empty_log.clone());
                 log.pending += 1;
             }
         }
-        while logs.len() > KEYS_MAX {
+        while logs.len() > MAX_DISPLAYED_KEYS {
             logs.pop_first();
         }
         for (key, log) in &mut logs {
@@ -74,7 +75,7 @@ impl Broker {
         }
     }
 
-    /// Returns a log without messages that has the leader and the in-sync replicas of a shard.
+    /// Returns an empty `DisplayLog` with the shard's leader and in-sync replicas filled in.
     fn empty_log(&self, leadership: Option<&Leadership>, nodes: &[NodeId]) -> DisplayLog {
         let Some(leadership) = leadership else {
             return DisplayLog::default();

@@ -1,78 +1,79 @@
 //! The follower role: replicates and acknowledges the leader's journal.
 
 use super::{Role, Shard, is_pair};
-use crate::hardened::journal::{Committed, Journal};
+use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
-use crate::hardened::wire::{Ack, Appended};
+use crate::hardened::wire::{Ack, AppendEntries};
 
 /// The state of a follower.
 #[derive(Debug, Default)]
 pub struct Follower {
-    /// Whether the whole journal is known to be a prefix of the leader's. Otherwise only its committed part is.
-    pub is_prefix: bool,
+    /// Whether the whole journal is known to be a prefix of the leader's. If false, only the committed entries are
+    /// known to match the leader's.
+    pub is_prefix_of_leader: bool,
     pub owes_ack: bool,
-    /// Whether the leader must send again from the acknowledged position on.
+    /// Whether the leader must resend its entries, starting at the acknowledged position.
     pub needs_resend: bool,
 }
 
 impl Follower {
-    /// Returns the acknowledgement that is owed, if any.
+    /// Returns the pending acknowledgement for the leader, if there is one.
     pub fn take_ack(&mut self, leadership: &Leadership, journal: &Journal) -> Option<Ack> {
         std::mem::take(&mut self.owes_ack).then(|| Ack {
             version: leadership.version,
             epoch: leadership.epoch,
-            position: if self.is_prefix {
+            position: if self.is_prefix_of_leader {
                 journal.len()
             } else {
-                journal.committed()
+                journal.committed_len()
             },
-            committed: journal.committed(),
+            committed: journal.committed_len(),
             resend: std::mem::take(&mut self.needs_resend),
         })
     }
 }
 
 impl Shard {
-    /// Follower: appends its leader's entries, and returns those that are now committed. The caller
-    /// has checked that the message is from the leader of the current epoch.
-    pub fn replicate(&mut self, appended: Appended, me: Member) -> Vec<Committed> {
+    /// On a follower, appends the leader's entries and returns the newly committed entries. The caller has checked that
+    /// the message is from the leader of the current epoch.
+    pub fn append_from_leader(&mut self, append: AppendEntries, me: Member) -> Vec<CommittedEntry> {
         let (Role::Follower(follower), Some(leadership)) = (&mut self.role, &self.leadership)
         else {
             return Vec::new();
         };
         let journal = &mut self.journal;
-        let until = appended.until();
+        let end = append.end_position();
         follower.owes_ack = true;
-        if !follower.is_prefix {
-            // The new leader may lack our uncommitted entries, in which case they must be discarded. But if
-            // we are in sync and the new leader crashes at once, they may be needed. We therefore
-            // truncate only when we receive all entries with which the leader began its epoch.
-            let reaches_epoch_start = until >= appended.base || !leadership.includes(me);
-            if appended.from > journal.committed() || !reaches_epoch_start {
+        if !follower.is_prefix_of_leader {
+            // Our uncommitted entries must be discarded, because the new leader may lack them. But if we are in sync
+            // and the new leader crashes right away, those entries may still be needed. So we truncate only once a
+            // batch covers every entry that the leader had at the start of its epoch.
+            let reaches_epoch_start = end >= append.base || !leadership.is_in_sync(me);
+            if append.from > journal.committed_len() || !reaches_epoch_start {
                 follower.needs_resend = true;
                 return Vec::new();
             }
-            journal.forget_uncommitted();
-            follower.is_prefix = true;
+            journal.truncate_uncommitted();
+            follower.is_prefix_of_leader = true;
         }
-        if appended.from > journal.len() {
+        if append.from > journal.len() {
             follower.needs_resend = true;
             return Vec::new();
         }
-        let duplicate_count = journal.len() - appended.from;
-        for entry in appended.entries.into_iter().skip(duplicate_count) {
+        let duplicate_count = journal.len() - append.from;
+        for entry in append.entries.into_iter().skip(duplicate_count) {
             journal.append(entry);
         }
-        let is_only_required_follower = appended.version == leadership.version
-            && !appended.joining
+        let is_only_required_follower = append.version == leadership.version
+            && !append.joining
             && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
         journal.commit(if is_only_required_follower {
-            // Both members have the entries of this batch, and no other was required when it was
-            // sent; a member that joins later must replicate them first. The batch proves nothing about later
-            // entries, which the journal may already hold.
-            until.max(appended.committed)
+            // The leader and this follower both have the entries in this batch, and no other member was required when
+            // the batch was sent. A member that joins later must replicate those entries first. The journal may already
+            // hold later entries, but this batch does not show that they are committed.
+            end.max(append.committed)
         } else {
-            appended.committed
+            append.committed
         })
     }
 }
@@ -92,8 +93,8 @@ mod tests {
         incarnation: 1,
     };
 
-    /// Creates the only follower that is in sync with its leader.
-    fn follower_of_a_pair() -> Shard {
+    /// Creates a shard in which this node is the only in-sync follower.
+    fn sole_in_sync_follower() -> Shard {
         let mut shard = Shard::new();
         let leadership = Leadership {
             version: 1,
@@ -101,52 +102,75 @@ mod tests {
             leader: LEADER,
             in_sync: vec![LEADER, FOLLOWER],
         };
-        shard.adopt(leadership, FOLLOWER, 3);
+        shard.apply_leadership(leadership, FOLLOWER, 3);
         shard
     }
 
-    /// Creates a message with entries `from..until` of the leader's journal, none of which the
-    /// leader has committed.
-    fn appended(from: usize, until: usize, joining: bool) -> Appended {
+    /// Creates a message with the uncommitted entries `from..end` of the leader's journal.
+    fn append_entries(from: usize, end: usize, joining: bool) -> AppendEntries {
         let entry = |position: usize| Entry {
             key: "a".into(),
             msg: position.into(),
             origin: LEADER,
             number: position as u64 + 1,
         };
-        Appended {
+        AppendEntries {
             version: 1,
             epoch: 0,
             base: 0,
             from,
-            entries: (from..until).map(entry).collect(),
+            entries: (from..end).map(entry).collect(),
             committed: 0,
             joining,
         }
     }
 
     #[test]
-    fn follower_of_a_pair_commits_what_it_receives() {
-        let mut shard = follower_of_a_pair();
-        assert_eq!(shard.replicate(appended(0, 2, false), FOLLOWER).len(), 2);
+    fn sole_in_sync_follower_commits_on_receipt() {
+        let mut shard = sole_in_sync_follower();
+        assert_eq!(
+            shard
+                .append_from_leader(append_entries(0, 2, false), FOLLOWER)
+                .len(),
+            2
+        );
     }
 
-    /// While a third node joins, the leader commits nothing without it. A message sent before the join must not commit
-    /// later entries.
+    /// While a third node joins, the leader needs that node's acknowledgement for every commit. A message sent before
+    /// the join must not commit later entries.
     #[test]
-    fn retried_batch_from_before_a_join_commits_no_later_entry() {
-        let mut shard = follower_of_a_pair();
-        assert_eq!(shard.replicate(appended(0, 1, false), FOLLOWER).len(), 1);
-        assert_eq!(shard.replicate(appended(1, 2, true), FOLLOWER), []);
-        assert_eq!(shard.replicate(appended(0, 1, false), FOLLOWER), []);
-        assert_eq!((shard.journal.len(), shard.journal.committed()), (2, 1));
+    fn retried_pre_join_batch_does_not_commit_later_entries() {
+        let mut shard = sole_in_sync_follower();
+        assert_eq!(
+            shard
+                .append_from_leader(append_entries(0, 1, false), FOLLOWER)
+                .len(),
+            1
+        );
+        assert_eq!(
+            shard.append_from_leader(append_entries(1, 2, true), FOLLOWER),
+            []
+        );
+        assert_eq!(
+            shard.append_from_leader(append_entries(0, 1, false), FOLLOWER),
+            []
+        );
+        assert_eq!((shard.journal.len(), shard.journal.committed_len()), (2, 1));
     }
 
     #[test]
     fn late_batch_from_before_a_join_commits_only_its_own_entries() {
-        let mut shard = follower_of_a_pair();
-        assert_eq!(shard.replicate(appended(0, 2, true), FOLLOWER), []);
-        assert_eq!(shard.replicate(appended(0, 1, false), FOLLOWER).len(), 1);
-        assert_eq!((shard.journal.len(), shard.journal.committed()), (2, 1));
+        let mut shard = sole_in_sync_follower();
+        assert_eq!(
+            shard.append_from_leader(append_entries(0, 2, true), FOLLOWER),
+            []
+        );
+        assert_eq!(
+            shard
+                .append_from_leader(append_entries(0, 1, false), FOLLOWER)
+                .len(),
+            1
+        );
+        assert_eq!((shard.journal.len(), shard.journal.committed_len()), (2, 1));
     }
 }

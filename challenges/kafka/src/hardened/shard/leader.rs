@@ -6,22 +6,22 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::{Role, Shard, is_pair};
-use crate::hardened::journal::{Committed, Journal};
+use crate::hardened::journal::{CommittedEntry, Journal};
 use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::retry::RetryTimer;
-use crate::hardened::wire::{Ack, Appended, Batch};
+use crate::hardened::wire::{Ack, AppendEntries, Batch};
 
-/// Largest number of entries in a batch for a node that is not in sync.
+/// The maximum number of entries per batch for a node that is not in sync.
 const MAX_CATCH_UP_ENTRIES: usize = 10_000;
 
 /// The state of a leader.
 #[derive(Debug)]
 pub struct Leader {
     /// Length of the journal at the beginning of the epoch.
-    pub base: usize,
-    /// The progress of every node, by its number; this node's own is not used.
+    pub epoch_start_len: usize,
+    /// The replication progress of each node, by node index. The entry for this node is unused.
     pub progress: Vec<Progress>,
-    /// Members that are joining the in-sync replicas, with the number of entries that each needs first.
+    /// The members that are joining the in-sync replicas, each with the journal length that it must reach.
     pub joining: BTreeMap<Member, usize>,
 }
 
@@ -34,9 +34,9 @@ pub struct Progress {
     pub sent: usize,
     /// Number of entries that an in-sync follower is assumed to have before its first acknowledgement.
     pub assumed_len: usize,
-    /// Number of entries that the follower has acknowledged as committed.
+    /// The highest commit count that the follower has acknowledged.
     pub committed_acked: usize,
-    /// Number of entries that were sent as committed.
+    /// The highest commit count that was sent to the follower.
     pub committed_sent: usize,
     /// The version of the leadership record that the follower has acknowledged.
     pub acked_version: Option<u64>,
@@ -45,9 +45,9 @@ pub struct Progress {
 }
 
 impl Leader {
-    /// Returns the leader of a new epoch.
-    pub fn new(journal: &Journal, nodes: usize) -> Self {
-        let committed = journal.committed();
+    /// Creates the leader state for a new epoch.
+    pub fn new(journal: &Journal, node_count: usize) -> Self {
+        let committed = journal.committed_len();
         // Start sending after the committed entries. In-sync members have them, and other nodes request a resend.
         let progress = Progress {
             sent: committed,
@@ -55,21 +55,22 @@ impl Leader {
             ..Progress::default()
         };
         Self {
-            base: journal.len(),
-            progress: vec![progress; nodes],
+            epoch_start_len: journal.len(),
+            progress: vec![progress; node_count],
             joining: BTreeMap::new(),
         }
     }
 
-    /// Returns whether a follower has anything to acknowledge.
-    pub fn awaits(&self, follower: usize, version: u64) -> bool {
+    /// Returns whether the leader is waiting for an acknowledgement from `follower`.
+    pub fn awaits_ack(&self, follower: usize, version: u64) -> bool {
         let progress = &self.progress[follower];
         progress.acked < progress.sent
             || progress.committed_acked < progress.committed_sent
             || progress.acked_version < Some(version)
     }
 
-    /// Marks a follower's unacknowledged data as unsent if it is overdue, and returns whether it was.
+    /// Marks a follower's unacknowledged data as unsent if the retransmission timer has fired. Returns whether it has
+    /// fired.
     pub fn rewind_if_overdue(&mut self, follower: usize, now: Instant) -> bool {
         let progress = &mut self.progress[follower];
         if !progress.retry.take_fired(now) {
@@ -80,64 +81,64 @@ impl Leader {
         true
     }
 
-    /// Adds the data that a follower has not been sent yet to a message. Returns whether there was any.
-    pub fn add_unsent(
+    /// Adds the unsent data for follower `node` to `batch`. Returns whether anything was added.
+    pub fn add_unsent_data(
         &mut self,
-        number: usize,
+        shard_index: usize,
         node: usize,
         leadership: &Leadership,
         journal: &Journal,
         batch: &mut Batch,
     ) -> bool {
         let progress = &mut self.progress[node];
-        let (len, committed) = (journal.len(), journal.committed());
+        let (len, committed) = (journal.len(), journal.committed_len());
         let knows_version = progress.acked_version >= Some(leadership.version);
         if progress.sent == len && progress.committed_sent == committed && knows_version {
             return false;
         }
         if !knows_version {
-            batch.leaderships.push((number, leadership.clone()));
+            batch.leaderships.push((shard_index, leadership.clone()));
         }
-        let is_in_sync = leadership.in_sync.iter().any(|m| m.node == node);
+        let is_in_sync = leadership.in_sync.iter().any(|member| member.node == node);
         let limit = if is_in_sync {
             usize::MAX
         } else {
             MAX_CATCH_UP_ENTRIES
         };
-        let (from, until) = (progress.sent, len.min(progress.sent.saturating_add(limit)));
-        let appended = Appended {
+        let (from, end) = (progress.sent, len.min(progress.sent.saturating_add(limit)));
+        let append = AppendEntries {
             version: leadership.version,
             epoch: leadership.epoch,
-            base: self.base,
+            base: self.epoch_start_len,
             from,
-            entries: journal.entries(from..until).to_vec(),
+            entries: journal.entries(from..end).to_vec(),
             committed,
             joining: !self.joining.is_empty(),
         };
-        batch.appended.push((number, appended));
-        (progress.sent, progress.committed_sent) = (until, committed);
+        batch.appended.push((shard_index, append));
+        (progress.sent, progress.committed_sent) = (end, committed);
         true
     }
 
-    /// Starts or stops the retries of what was sent to a follower.
+    /// Starts or stops the retransmission timer for a follower.
     pub fn update_retry(
         &mut self,
         follower: usize,
         version: u64,
-        progress: bool,
+        made_progress: bool,
         round_trip: Duration,
         now: Instant,
     ) {
-        let awaits = self.awaits(follower, version);
+        let has_unacked = self.awaits_ack(follower, version);
         let retry = &mut self.progress[follower].retry;
-        retry.update(awaits, progress, round_trip, now);
+        retry.update(has_unacked, made_progress, round_trip, now);
     }
 }
 
 impl Shard {
-    /// Returns the members that must have an entry before it is committed: the in-sync replicas, and joining members
-    /// that may become in sync before this node learns of it.
-    pub fn required(&self) -> impl Iterator<Item = Member> {
+    /// Returns the members that must have an entry before it is committed. Besides the in-sync replicas, this includes
+    /// the joining members, because lin-kv may record a join before this node hears the outcome.
+    pub fn required_members(&self) -> impl Iterator<Item = Member> {
         let in_sync = self
             .leadership
             .iter()
@@ -149,37 +150,41 @@ impl Shard {
         in_sync.chain(joining.into_iter().flatten()).copied()
     }
 
-    /// Returns whether a follower that is sent an entry now commits it by itself, without another
-    /// message.
+    /// Returns whether `follower` can commit entries as soon as it receives them, without waiting for the leader to
+    /// announce the commit. That is the case if it is the only required follower.
     pub fn commits_on_receipt(&self, me: Member, follower: Member) -> bool {
-        is_pair(self.required(), me, follower)
+        is_pair(self.required_members(), me, follower)
     }
 
-    /// Leader: commits the entries that all required members have, and returns them.
-    /// `incarnation` gives the current incarnation of each node.
+    /// On the leader, commits the entries that all required members have, and returns them. `incarnation_of` returns
+    /// the current incarnation of each node.
     pub fn commit_replicated(
         &mut self,
         me: Member,
         quorum: usize,
-        incarnation: impl Fn(usize) -> u64,
-    ) -> Vec<Committed> {
+        incarnation_of: impl Fn(usize) -> u64,
+    ) -> Vec<CommittedEntry> {
         let (Role::Leader(leader), Some(current_record)) = (&self.role, &self.leadership) else {
             return Vec::new();
         };
         if current_record.in_sync.len() < quorum {
             return Vec::new();
         }
-        let entries_of = |member: Member| match leader.progress.get(member.node) {
+        let replicated_len = |member: Member| match leader.progress.get(member.node) {
             _ if member == me => self.journal.len(),
-            Some(progress) if incarnation(member.node) == member.incarnation => progress.acked,
+            Some(progress) if incarnation_of(member.node) == member.incarnation => progress.acked,
             // A killed member has lost its entries.
             _ => 0,
         };
-        let high_water_mark = self.required().map(entries_of).min().unwrap_or(0);
+        let high_water_mark = self
+            .required_members()
+            .map(replicated_len)
+            .min()
+            .unwrap_or(0);
         self.journal.commit(high_water_mark)
     }
 
-    /// Leader: records an acknowledgement, and returns whether it contains anything new.
+    /// On the leader, records an acknowledgement. Returns whether the follower made progress.
     pub fn record_ack(&mut self, follower: usize, ack: &Ack) -> bool {
         let epoch = self
             .leadership
@@ -192,7 +197,7 @@ impl Shard {
             return false;
         }
         let progress = &mut leader.progress[follower];
-        let is_new = ack.position > progress.acked
+        let made_progress = ack.position > progress.acked
             || ack.committed > progress.committed_acked
             || Some(ack.version) > progress.acked_version;
         progress.assumed_len = 0;
@@ -204,7 +209,7 @@ impl Shard {
         } else {
             progress.sent.max(progress.acked)
         };
-        is_new
+        made_progress
     }
 }
 
@@ -221,27 +226,27 @@ mod tests {
 
     #[test]
     fn leader_awaits_each_kind_of_acknowledgement_separately() {
-        assert!(!idle_leader().awaits(1, 0));
-        assert!(idle_leader().awaits(1, 1), "a newer record");
+        assert!(!idle_leader().awaits_ack(1, 0));
+        assert!(idle_leader().awaits_ack(1, 1), "a newer record");
 
         let mut leader = idle_leader();
         leader.progress[1].sent = 1;
-        assert!(leader.awaits(1, 0), "an entry");
+        assert!(leader.awaits_ack(1, 0), "an entry");
 
         let mut leader = idle_leader();
         leader.progress[1].committed_sent = 1;
-        assert!(leader.awaits(1, 0), "a commit");
+        assert!(leader.awaits_ack(1, 0), "a commit");
     }
 
     #[test]
-    fn follower_without_new_entries_is_sent_only_an_unknown_record() {
+    fn caught_up_follower_is_sent_only_newer_leadership_records() {
         let mut batch = Batch::default();
-        let mut add =
-            |record| idle_leader().add_unsent(0, 1, record, &Journal::default(), &mut batch);
+        let mut add_unsent =
+            |record| idle_leader().add_unsent_data(0, 1, record, &Journal::default(), &mut batch);
         let current_record = Leadership::initial(0, 2, 2);
-        let newer = current_record.with_in_sync(current_record.in_sync.clone());
-        assert!(!add(&current_record));
-        assert!(add(&newer));
-        assert_eq!(batch.leaderships, [(0, newer)]);
+        let new_record = current_record.with_in_sync(current_record.in_sync.clone());
+        assert!(!add_unsent(&current_record));
+        assert!(add_unsent(&new_record));
+        assert_eq!(batch.leaderships, [(0, new_record)]);
     }
 }

@@ -1,9 +1,8 @@
 //! One shard on one node: its journal, its clients' requests, and the node's role in it.
 //!
-//! The leader appends ([`leader`]) and the others replicate ([`follower`]). An entry is committed when
-//! every member that is in sync has it. Each of them therefore has all committed entries and can
-//! take over without fetching entries from others. There are no elections and no comparison of
-//! logs.
+//! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). An entry
+//! is committed when every in-sync replica has it. Each in-sync replica therefore has all committed entries and can
+//! take over without fetching entries from others. There are no elections and no comparison of logs.
 
 mod follower;
 mod leader;
@@ -20,22 +19,22 @@ use crate::hardened::requests::Requests;
 /// One node's state for a shard.
 #[derive(Debug)]
 pub struct Shard {
-    /// The latest leadership record known; `None` on a restarted node that has received none.
+    /// The latest known leadership record. It is `None` after a restart, until a peer sends a record.
     pub leadership: Option<Leadership>,
     /// The proposal whose outcome is unknown. It may already have taken effect.
-    pub pending: Option<Pending>,
+    pub pending: Option<PendingProposal>,
     /// When lin-kv was last asked for the current record.
-    pub last_inquiry_at: Option<Instant>,
+    pub last_probe_at: Option<Instant>,
     pub journal: Journal,
     pub requests: Requests,
     pub role: Role,
 }
 
-/// A proposal without an outcome.
+/// A proposal whose outcome is not yet known.
 #[derive(Debug)]
-pub struct Pending {
+pub struct PendingProposal {
     pub proposal: Proposal,
-    /// When to propose it again, if lin-kv answered with an error.
+    /// When to retry the proposal, if lin-kv answered with an error.
     pub retry_at: Option<Instant>,
 }
 
@@ -52,57 +51,65 @@ impl Shard {
         Self {
             leadership: None,
             pending: None,
-            last_inquiry_at: None,
+            last_probe_at: None,
             journal: Journal::default(),
             requests: Requests::default(),
             role: Role::Follower(Follower::default()),
         }
     }
 
-    /// Adopts a newer leadership record, and returns whether it begins an epoch.
-    pub fn adopt(&mut self, newer: Leadership, me: Member, nodes: usize) -> bool {
+    /// Applies a newer leadership record. Returns whether the record starts a new epoch.
+    pub fn apply_leadership(
+        &mut self,
+        new_record: Leadership,
+        me: Member,
+        node_count: usize,
+    ) -> bool {
         let epoch = self
             .leadership
             .as_ref()
             .map(|current_record| current_record.epoch);
-        let is_new_epoch = epoch != Some(newer.epoch);
+        let is_new_epoch = epoch != Some(new_record.epoch);
         if is_new_epoch {
             self.requests.rewind();
-            self.role = if newer.leader == me {
-                Role::Leader(Leader::new(&self.journal, nodes))
+            self.role = if new_record.leader == me {
+                Role::Leader(Leader::new(&self.journal, node_count))
             } else {
                 Role::Follower(Follower::default())
             };
         } else if let Role::Leader(leader) = &mut self.role {
-            leader.joining.retain(|joiner, _| !newer.includes(*joiner));
+            leader
+                .joining
+                .retain(|joiner, _| !new_record.is_in_sync(*joiner));
         }
         // Versions only increase, so the proposal has either produced this record or failed.
         self.pending
-            .take_if(|pending| pending.proposal.to.version <= newer.version);
-        self.leadership = Some(newer);
+            .take_if(|pending| pending.proposal.to.version <= new_record.version);
+        self.leadership = Some(new_record);
         is_new_epoch
     }
 
     /// Returns whether this node leads, as far as it knows.
-    pub fn is_led_here(&self) -> bool {
+    pub fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
     /// Returns the leader, if it is another member.
     pub fn remote_leader(&self) -> Option<Member> {
         let leader = self.leadership.as_ref()?.leader;
-        (!self.is_led_here()).then_some(leader)
+        (!self.is_leader()).then_some(leader)
     }
 
-    /// Returns whether this follower may already be the leader without knowing it. If so, its journal starts the new
-    /// epoch, and it must not replicate or acknowledge anything else.
+    /// Returns whether this follower has proposed itself as leader and is waiting for the outcome. It may then already
+    /// be the leader, with its current journal as the start of the new epoch. It must therefore not append or
+    /// acknowledge any more entries from the old leader.
     pub fn is_taking_over(&self, me: Member) -> bool {
         let pending = self.pending.as_ref();
-        !self.is_led_here() && pending.is_some_and(|pending| pending.proposal.to.leader == me)
+        !self.is_leader() && pending.is_some_and(|pending| pending.proposal.to.leader == me)
     }
 
-    /// Returns when messages must be sent again.
-    pub fn retries_at(&self) -> impl Iterator<Item = Instant> {
+    /// Returns the deadlines of all running retransmission timers.
+    pub fn retry_deadlines(&self) -> impl Iterator<Item = Instant> {
         let progress = match &self.role {
             Role::Leader(leader) => &leader.progress[..],
             Role::Follower(_) => &[],

@@ -1,6 +1,6 @@
 //! How a leader is elected: a pre-vote, then a vote.
 //!
-//! As in `raft`, a node first asks whether a quorum would vote for it. This pre-vote does not increment the
+//! As in the `raft` crate, a node first asks whether a quorum would vote for it. This pre-vote does not increment the
 //! term, so a node that returns from a partition does not depose a working leader.
 
 use std::collections::BTreeSet;
@@ -16,10 +16,10 @@ use crate::hardened::message::{Message, Packet};
 /// A node that is trying to be elected.
 #[derive(Debug)]
 pub(super) struct Candidate {
-    /// The term in which it wants to lead.
+    /// The term that the candidate wants to lead.
     term: Term,
     stage: Stage,
-    /// The nodes that support it in this stage, itself included.
+    /// The nodes that have granted their vote or pre-vote in this stage, including the candidate.
     supporters: BTreeSet<NodeId>,
 }
 
@@ -38,7 +38,7 @@ impl Candidate {
 
 impl Elector {
     /// Starts a pre-vote, after a leader timeout or a failed election.
-    pub(super) fn ask_for_pre_votes(&mut self, now: Duration) {
+    pub(super) fn request_pre_votes(&mut self, now: Duration) {
         let last_pre_vote_failed =
             matches!(&self.role, Role::Candidate(candidate) if candidate.is_in_pre_vote());
         self.leader = None;
@@ -51,19 +51,19 @@ impl Elector {
         }
     }
 
-    pub(super) fn pre_vote_granted(&mut self, now: Duration, from: &NodeId, term: Term) {
-        if self.record_support(from, Stage::PreVote, term) {
-            self.ask_for_votes(now, term);
+    pub(super) fn on_pre_vote_granted(&mut self, now: Duration, from: &NodeId, term: Term) {
+        if self.record_vote(from, Stage::PreVote, term) {
+            self.request_votes(now, term);
         }
     }
 
-    fn ask_for_votes(&mut self, now: Duration, term: Term) {
-        self.persist(term, Some(self.id.clone()));
+    fn request_votes(&mut self, now: Duration, term: Term) {
+        self.persist_term_and_vote(term, Some(self.id.clone()));
         self.start_stage(now, Stage::Vote, term);
     }
 
-    pub(super) fn vote_granted(&mut self, now: Duration, from: &NodeId, term: Term) {
-        if self.record_support(from, Stage::Vote, term) {
+    pub(super) fn on_vote_granted(&mut self, now: Duration, from: &NodeId, term: Term) {
+        if self.record_vote(from, Stage::Vote, term) {
             self.become_leader(now);
         }
     }
@@ -86,14 +86,14 @@ impl Elector {
         // A node without peers is a quorum by itself.
         if self.quorum() == 1 {
             match stage {
-                Stage::PreVote => self.ask_for_votes(now, term),
+                Stage::PreVote => self.request_votes(now, term),
                 Stage::Vote => self.become_leader(now),
             }
         }
     }
 
-    /// Counts a supporter in this stage and term. Returns whether a quorum supports this node.
-    fn record_support(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
+    /// Records a vote or pre-vote if it matches the current stage and term. Returns whether this node now has a quorum.
+    fn record_vote(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
         let majority = self.quorum();
         match &mut self.role {
             Role::Candidate(candidate) if (candidate.stage, candidate.term) == (stage, term) => {
@@ -104,12 +104,11 @@ impl Elector {
         }
     }
 
-    /// Begins to lead the current term. The lease begins with the first renewal that a quorum
-    /// acknowledges.
+    /// Becomes the leader of the current term. The lease does not start until a quorum has acknowledged a renewal.
     fn become_leader(&mut self, now: Duration) {
         self.leader = Some(self.id.clone());
         self.last_leader = self.leader.clone();
         self.role = Role::Leader(Leader::new(now));
-        self.renew(now);
+        self.send_renewals(now);
     }
 }

@@ -1,9 +1,9 @@
-//! How a leader keeps its lease, and how it gives it up.
+//! The leader role: renews the lease, and resigns if the lease expires.
 //!
-//! A renewal carries its send time, which the reply echoes. Suppose that a quorum has acknowledged renewals
-//! sent at time *t* or later. Each of its members then promised, after *t*, not to vote for another node for
-//! a period that exceeds the lease. The lease is therefore valid until *t* plus the lease duration, however
-//! late the replies arrive.
+//! A renewal carries its send time, which the reply echoes. Suppose that a quorum has acknowledged renewals sent at
+//! time *t* or later. Each of those voters made its promise after *t*, and a promise not to vote for another node lasts
+//! longer than the lease. The lease is therefore valid until *t* plus the lease duration, however late the replies
+//! arrive.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,28 +19,28 @@ use crate::hardened::message::Message;
 pub(super) struct Leader {
     elected_at: Duration,
     /// When the current round of renewals began.
-    round_at: Option<Duration>,
-    /// When the next renewals are sent: a new round, or a retry.
+    round_started_at: Option<Duration>,
+    /// When to send the next renewals, either as a new round or as a retry.
     pub(super) renew_at: Duration,
     /// The send time of the latest renewal that each voter has acknowledged.
-    acknowledged: BTreeMap<NodeId, Duration>,
+    acked_send_times: BTreeMap<NodeId, Duration>,
 }
 
 impl Leader {
     pub(super) fn new(now: Duration) -> Self {
         Self {
             elected_at: now,
-            round_at: None,
+            round_started_at: None,
             renew_at: now,
-            acknowledged: BTreeMap::new(),
+            acked_send_times: BTreeMap::new(),
         }
     }
 
-    /// Returns the latest time *t* such that `voters` voters have acknowledged a renewal sent at *t* or later.
+    /// Returns the latest time *t* such that at least `voters` nodes have acknowledged a renewal sent at *t* or later.
     fn acknowledged_since(&self, voters: usize) -> Option<Duration> {
-        let mut latest: Vec<Duration> = self.acknowledged.values().copied().collect();
-        latest.sort_unstable_by(|a, b| b.cmp(a));
-        latest.get(voters.checked_sub(1)?).copied()
+        let mut send_times: Vec<Duration> = self.acked_send_times.values().copied().collect();
+        send_times.sort_unstable_by(|a, b| b.cmp(a));
+        send_times.get(voters.checked_sub(1)?).copied()
     }
 }
 
@@ -70,8 +70,8 @@ impl Elector {
     /// The first renewal of a round goes to all voters, so that all of them know the leader. To save
     /// messages, the leader requests only enough replies for a quorum, from the voters that replied most
     /// recently.
-    pub(super) fn renew(&mut self, now: Duration) {
-        // Round to the precision of renewals, so that the times in their replies compare equal.
+    pub(super) fn send_renewals(&mut self, now: Duration) {
+        // Truncate to microseconds, as on the wire, so that the times echoed in replies compare equal.
         let sent_at_micros = now.as_micros() as u64;
         let now = Duration::from_micros(sent_at_micros);
         let retry_at = now + self.timing.retry_interval;
@@ -80,24 +80,27 @@ impl Elector {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let unacknowledged = leader.round_at.filter(|&round_at| {
-            required_acks > 0 && leader.acknowledged_since(required_acks) < Some(round_at)
+        let pending_round_start = leader.round_started_at.filter(|&round_started_at| {
+            required_acks > 0 && leader.acknowledged_since(required_acks) < Some(round_started_at)
         });
         leader.renew_at = retry_at;
-        let renewals: Vec<(NodeId, bool)> = match unacknowledged {
-            Some(round_at) => {
-                let is_missing = |peer: &NodeId| leader.acknowledged.get(peer) < Some(&round_at);
-                let missing = peers.into_iter().filter(is_missing);
-                missing.map(|peer| (peer, true)).collect()
+        let renewals: Vec<(NodeId, bool)> = match pending_round_start {
+            Some(round_started_at) => {
+                let is_missing =
+                    |peer: &NodeId| leader.acked_send_times.get(peer) < Some(&round_started_at);
+                let missing_peers = peers.into_iter().filter(is_missing);
+                missing_peers.map(|peer| (peer, true)).collect()
             }
             None => {
-                let is_first = leader.round_at.replace(now).is_none();
+                let is_first_round = leader.round_started_at.replace(now).is_none();
                 let mut peers = peers;
                 // The sort is stable, so ties keep the order of the node list.
-                peers.sort_by_key(|peer| std::cmp::Reverse(leader.acknowledged.get(peer).copied()));
-                let ranked = peers.into_iter().zip(1..);
-                ranked
-                    .map(|(peer, rank)| (peer, is_first || rank <= required_acks))
+                peers.sort_by_key(|peer| {
+                    std::cmp::Reverse(leader.acked_send_times.get(peer).copied())
+                });
+                let ranked_peers = peers.into_iter().zip(1..);
+                ranked_peers
+                    .map(|(peer, rank)| (peer, is_first_round || rank <= required_acks))
                     .collect()
             }
         };
@@ -110,7 +113,13 @@ impl Elector {
         }
     }
 
-    pub(super) fn renewed(&mut self, now: Duration, from: &NodeId, term: Term, sent_at: u64) {
+    pub(super) fn on_renewal_ack(
+        &mut self,
+        now: Duration,
+        from: &NodeId,
+        term: Term,
+        sent_at: u64,
+    ) {
         let required_acks = self.quorum() - 1;
         let sent_at = Duration::from_micros(sent_at).min(now);
         let Role::Leader(leader) = &mut self.role else {
@@ -119,18 +128,18 @@ impl Elector {
         if term != self.term {
             return;
         }
-        let latest = leader.acknowledged.entry(from.clone()).or_default();
-        *latest = sent_at.max(*latest);
+        let latest_send_time = leader.acked_send_times.entry(from.clone()).or_default();
+        *latest_send_time = sent_at.max(*latest_send_time);
         // Once a quorum has acknowledged the round, cancel the retry and schedule the next round.
-        if leader.acknowledged_since(required_acks) >= leader.round_at
-            && let Some(round_at) = leader.round_at
+        if leader.acknowledged_since(required_acks) >= leader.round_started_at
+            && let Some(round_started_at) = leader.round_started_at
         {
-            leader.renew_at = round_at + self.timing.renew_interval;
+            leader.renew_at = round_started_at + self.timing.renew_interval;
         }
     }
 
-    /// Stops leading because no quorum renewed the lease in time, and lets other nodes become
-    /// candidates first.
+    /// Steps down because no quorum renewed the lease in time. Delays this node's next election so that other nodes can
+    /// run first.
     pub(super) fn resign(&mut self, now: Duration) {
         self.role = Role::Follower;
         self.leader = None;

@@ -1,13 +1,13 @@
 //! The election algorithm as a pure state machine, with no disk, network or clock.
 //!
-//! Messages enter through [`step`](Elector::step) and time through [`tick`](Elector::tick). Both take the
-//! current time of the node's monotonic clock. [`output`](Elector::output) returns the resulting actions,
-//! with the same contract as in `raft`: **the term and the vote must be on disk before any message in the
-//! same output is sent.**
+//! Messages enter through [`step`](Elector::step) and time through [`tick`](Elector::tick). Both take the current time
+//! of the node's monotonic clock. [`output`](Elector::output) returns the resulting actions, with the same contract as
+//! in the `raft` crate: **the term and the vote must be on disk before any message in the same output is sent.**
 //!
-//! The `candidate` module runs elections, `leader` renews the lease, and `voter` grants votes and keeps
-//! promises. `participant` connects the elector to the [admission](raft::Admission) protocol for nodes with
-//! an empty disk.
+//! Module `candidate` runs elections, module `leader` renews the lease, and module `voter` grants votes. A voter that
+//! receives a renewal makes a *promise*: it will not vote for another node for slightly longer than the lease. Module
+//! `participant` connects the elector to the [admission](raft::Admission) protocol, which decides when a node with an
+//! empty disk may vote.
 
 mod candidate;
 mod leader;
@@ -29,9 +29,9 @@ use super::message::{Message, Packet};
 use super::timing::Timing;
 use crate::Term;
 
-/// The limit on unsent messages, per node in the cluster. At this limit, incoming messages are dropped.
-/// Replies wait for the disk, so a write that hangs would otherwise let them pile up without limit. A
-/// peer sends fewer than ten requests per lease, so a working disk stays far below this number.
+/// The output may hold this many unsent messages per node in the cluster. Beyond that, incoming messages are dropped.
+/// Replies wait for the disk, so without the cap a hung write would let them pile up without limit. A peer sends fewer
+/// than ten requests per lease, so a working disk stays far below this number.
 const MAX_UNSENT_PER_NODE: usize = 64;
 
 /// A node, which can be a voter, a candidate or the leader.
@@ -50,7 +50,7 @@ pub struct Elector {
     role: Role,
     /// The leader of `term`, once it is known.
     leader: Option<NodeId>,
-    /// The most recent known leader. The nodes after it in the list become candidates first.
+    /// The most recent known leader. Candidacies are staggered in list order, starting with the node after this leader.
     last_leader: Option<NodeId>,
     /// The end of the node's promise not to vote for any node except the leader.
     promise_until: Duration,
@@ -92,9 +92,10 @@ impl Elector {
         now: Duration,
     ) -> Self {
         let may_have_promised = term > 0;
-        let promise_until = match may_have_promised {
-            true => now + timing.promise,
-            false => now,
+        let promise_until = if may_have_promised {
+            now + timing.promise
+        } else {
+            now
         };
         let mut elector = Self {
             id,
@@ -149,9 +150,9 @@ impl Elector {
     pub fn tick(&mut self, now: Duration) {
         match &self.role {
             Role::Leader(leader) if now >= self.resign_at(leader) => self.resign(now),
-            Role::Leader(leader) if now >= leader.renew_at => self.renew(now),
+            Role::Leader(leader) if now >= leader.renew_at => self.send_renewals(now),
             Role::Follower | Role::Candidate(_) if now >= self.election_at => {
-                self.ask_for_pre_votes(now);
+                self.request_pre_votes(now);
             }
             _ => {}
         }
@@ -166,19 +167,21 @@ impl Elector {
             return;
         }
         match message {
-            Message::PreVote => self.pre_vote(now, from, term),
-            Message::PreVoteGranted => self.pre_vote_granted(now, from, term),
-            Message::Vote => self.vote(now, from, term),
-            Message::VoteGranted => self.vote_granted(now, from, term),
+            Message::PreVote => self.on_pre_vote_request(now, from, term),
+            Message::PreVoteGranted => self.on_pre_vote_granted(now, from, term),
+            Message::Vote => self.on_vote_request(now, from, term),
+            Message::VoteGranted => self.on_vote_granted(now, from, term),
             Message::Renew {
                 sent_at_micros,
                 reply,
             } => {
-                if self.follow(now, from, term) && reply {
+                if self.follow_leader(now, from, term) && reply {
                     self.send(from, Message::Renewed { sent_at_micros });
                 }
             }
-            Message::Renewed { sent_at_micros } => self.renewed(now, from, term, sent_at_micros),
+            Message::Renewed { sent_at_micros } => {
+                self.on_renewal_ack(now, from, term, sent_at_micros)
+            }
             Message::Refused if term > self.term => self.enter_term(now, term),
             Message::Refused => {}
         }
@@ -205,7 +208,7 @@ impl Elector {
     }
 
     /// Changes the term and the vote, in memory and on disk.
-    fn persist(&mut self, term: Term, voted_for: Option<NodeId>) {
+    fn persist_term_and_vote(&mut self, term: Term, voted_for: Option<NodeId>) {
         if term > self.term {
             self.leader = None;
         }
@@ -215,17 +218,17 @@ impl Elector {
 
     /// Enters a later term as a follower. A leader stops leading.
     fn enter_term(&mut self, now: Duration, term: Term) {
-        self.persist(term, None);
+        self.persist_term_and_vote(term, None);
         if !matches!(self.role, Role::Follower) {
             self.role = Role::Follower;
             self.election_at = self.delayed_election_deadline(now);
         }
     }
 
-    /// Returns the time at which the node starts an election if the leader's lease ends at `end`.
-    /// Nodes become candidates one after another, in the order of the list, beginning after the last leader.
-    fn election_deadline_after(&self, end: Duration) -> Duration {
-        end + self.timing.stagger * (self.rank(&self.id) + 1)
+    /// Returns the time at which the node starts an election if the leader's lease ends at `lease_end`. Nodes become
+    /// candidates one after another in list order, starting after the last leader.
+    fn election_deadline_after(&self, lease_end: Duration) -> Duration {
+        lease_end + self.timing.stagger * (self.succession_rank(&self.id) + 1)
     }
 
     /// Returns the time at which the node starts an election after deferring to another candidate or losing
@@ -235,13 +238,13 @@ impl Elector {
         now.max(self.promise_until) + self.rng.random_range(min_timeout..min_timeout * 2)
     }
 
-    /// Returns a node's distance in the list from the last leader.
-    fn rank(&self, node: &NodeId) -> u32 {
+    /// Returns a node's position in the order of succession. The node after the last leader has rank 0.
+    fn succession_rank(&self, node: &NodeId) -> u32 {
         let position = |node: &NodeId| self.nodes.iter().position(|other| other == node);
         let leader_position = self.last_leader.as_ref().and_then(position);
-        let first = leader_position.map_or(0, |leader_position| leader_position + 1);
-        let count = self.nodes.len();
+        let first_position = leader_position.map_or(0, |leader_position| leader_position + 1);
+        let node_count = self.nodes.len();
         let position = position(node).unwrap_or(0);
-        ((position + count - first % count) % count) as u32
+        ((position + node_count - first_position % node_count) % node_count) as u32
     }
 }

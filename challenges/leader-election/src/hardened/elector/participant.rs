@@ -1,4 +1,5 @@
-//! Connects the elector to [`Admission`]. The elector has no log, so a lost disk loses only terms and promises.
+//! Connects the elector to [`Admission`], the protocol that decides when a node with an empty disk may vote. The
+//! elector has no log, so losing the disk loses only terms and promises.
 
 use std::time::Duration;
 
@@ -10,10 +11,15 @@ use crate::Term;
 use crate::hardened::message::{Message, Packet};
 
 impl Elector {
-    /// Creates the admission filter for a newly created node.
-    pub(crate) fn admission(&self, stored: Option<AdmissionState>, seed: u64) -> Admission<Self> {
+    /// Creates the [`Admission`] state for this elector at startup. `stored_state` is the state recovered from disk, if
+    /// any.
+    pub(crate) fn admission(
+        &self,
+        stored_state: Option<AdmissionState>,
+        seed: u64,
+    ) -> Admission<Self> {
         let (id, interval) = (self.id.clone(), self.timing.retry_interval);
-        Admission::new(self, id, &self.nodes, stored, seed, interval)
+        Admission::new(self, id, &self.nodes, stored_state, seed, interval)
     }
 }
 
@@ -35,7 +41,7 @@ impl Participant for Elector {
 
     /// Rejoins in `term`. As after any restart, the node waits until any promise that it may have made has expired.
     fn rejoin(&mut self, now: Duration, term: Term) {
-        self.persist(term, None);
+        self.persist_term_and_vote(term, None);
         self.role = Role::Follower;
         self.promise_until = now + self.timing.promise;
         self.election_at = self.election_deadline_after(self.promise_until);

@@ -1,4 +1,4 @@
-//! Tests of three electors, in which the test controls message delivery and clocks.
+//! Unit tests of a three-node cluster, with manual control of message delivery and clocks.
 
 use super::*;
 use crate::hardened::timing::CLOCK_RATE_ERROR;
@@ -16,21 +16,21 @@ fn elector(position: usize, disk: (Term, Option<NodeId>), now: Duration) -> Elec
     Elector::new(node(position), &nodes, Timing::default(), 1, disk, now)
 }
 
-/// Delivers messages without delay until there are none, except those to or from `cut`.
-fn settle(electors: &mut [Elector; 3], now: Duration, cut: Option<usize>) {
+/// Delivers messages without delay until none are left. Drops the messages to and from `isolated_node`.
+fn deliver_all(electors: &mut [Elector; 3], now: Duration, isolated_node: Option<usize>) {
     loop {
-        let mut sent = Vec::new();
+        let mut outbox = Vec::new();
         for (from, elector) in electors.iter_mut().enumerate() {
             let messages = elector.output().messages.into_iter();
-            sent.extend(messages.map(|(to, packet)| (from, to, packet)));
+            outbox.extend(messages.map(|(to, packet)| (from, to, packet)));
         }
-        if sent.is_empty() {
+        if outbox.is_empty() {
             return;
         }
-        for (from, to, packet) in sent {
+        for (from, to, packet) in outbox {
             let dest = (0..3).find(|&position| node(position) == to);
             let dest = dest.expect("messages go to nodes");
-            if cut != Some(from) && cut != Some(dest) {
+            if isolated_node != Some(from) && isolated_node != Some(dest) {
                 electors[dest].step(now, &node(from), packet);
             }
         }
@@ -41,7 +41,7 @@ fn settle(electors: &mut [Elector; 3], now: Duration, cut: Option<usize>) {
 fn cluster() -> [Elector; 3] {
     let mut electors = [0, 1, 2].map(|position| elector(position, (0, None), ms(0)));
     electors[0].tick(ms(1000));
-    settle(&mut electors, ms(1000), None);
+    deliver_all(&mut electors, ms(1000), None);
     assert_eq!(electors[0].leader(ms(1000)), Some((node(0), 1)));
     electors
 }
@@ -60,24 +60,24 @@ fn grants_vote(elector: &mut Elector) -> bool {
 }
 
 #[test]
-fn leader_is_reported_until_its_lease_or_the_election_timeout_expires() {
+fn leader_is_reported_until_lease_or_election_timeout_expires() {
     let electors = cluster();
     for elector in &electors {
         assert_eq!(elector.leader(ms(1999)), Some((node(0), 1)));
     }
     assert_eq!(electors[0].leader(ms(2000)), None);
-    // The next node in the list becomes a candidate 40 ms after its promise of 1010 ms has ended.
+    // The next node in the list becomes a candidate 40 ms after its 1010 ms promise expires.
     assert_eq!(electors[1].leader(ms(2049)), Some((node(0), 1)));
     assert_eq!(electors[1].leader(ms(2050)), None);
 }
 
 #[test]
-fn lease_counts_from_the_sending_of_the_renewal() {
+fn lease_starts_when_renewal_is_sent() {
     let mut electors = cluster();
     let renew_at = electors[0].deadline();
     electors[0].tick(renew_at);
     // The replies arrive half a second late.
-    settle(&mut electors, renew_at + ms(500), None);
+    deliver_all(&mut electors, renew_at + ms(500), None);
     let lease = Timing::default().lease;
     assert!(electors[0].leader(renew_at + lease - ms(1)).is_some());
     assert!(electors[0].leader(renew_at + lease).is_none());
@@ -86,24 +86,24 @@ fn lease_counts_from_the_sending_of_the_renewal() {
 /// Checks both sides of the clock drift limit. The leader's clock is slow and the voter's clock is accurate.
 /// In the worst case, a vote request arrives just as the promise expires.
 #[test]
-fn lease_expires_before_any_vote_only_if_clock_rates_differ_by_at_most_one_percent() {
-    let overlaps = |ratio: f64| {
+fn lease_is_safe_up_to_one_percent_clock_drift() {
+    let lease_overlaps_vote = |rate_ratio: f64| {
         let mut electors = cluster();
         let voter = &mut electors[1];
         let real_elapsed = (0..2_000).map(ms).find(|&elapsed| {
             voter.step(ms(1000) + elapsed, &node(2), packet(2, Message::Vote));
             grants_vote(voter)
         });
-        let leader_elapsed = real_elapsed.expect("promises end").div_f64(ratio);
+        let leader_elapsed = real_elapsed.expect("promises end").div_f64(rate_ratio);
         electors[0].leader(ms(1000) + leader_elapsed).is_some()
     };
-    assert!(!overlaps(1.0));
-    assert!(!overlaps(1.0 + CLOCK_RATE_ERROR));
-    assert!(overlaps(1.0 + CLOCK_RATE_ERROR + 0.002));
+    assert!(!lease_overlaps_vote(1.0));
+    assert!(!lease_overlaps_vote(1.0 + CLOCK_RATE_ERROR));
+    assert!(lease_overlaps_vote(1.0 + CLOCK_RATE_ERROR + 0.002));
 }
 
 #[test]
-fn voter_votes_once_in_a_term_and_repeats_a_lost_reply() {
+fn voter_grants_its_vote_to_one_candidate_per_term() {
     let mut voter = elector(0, (0, None), ms(0));
     for (candidate, is_granted) in [(1, true), (2, false), (1, true)] {
         voter.step(ms(5), &node(candidate), packet(4, Message::Vote));
@@ -112,7 +112,7 @@ fn voter_votes_once_in_a_term_and_repeats_a_lost_reply() {
 }
 
 #[test]
-fn vote_is_in_the_same_output_as_its_record() {
+fn vote_is_persisted_together_with_its_reply() {
     let mut voter = elector(0, (0, None), ms(0));
     voter.step(ms(5), &node(1), packet(4, Message::Vote));
     let output = voter.output();
@@ -121,21 +121,21 @@ fn vote_is_in_the_same_output_as_its_record() {
 }
 
 #[test]
-fn restarted_voter_keeps_the_longest_promise_it_may_have_made() {
+fn restarted_voter_waits_full_promise_duration() {
     let promise = Timing::default().promise;
-    let mut restarted = elector(1, (3, None), ms(100));
-    restarted.step(
+    let mut restarted_node = elector(1, (3, None), ms(100));
+    restarted_node.step(
         ms(100) + promise - ms(1),
         &node(2),
         packet(4, Message::Vote),
     );
-    assert!(!grants_vote(&mut restarted));
-    restarted.step(ms(100) + promise, &node(2), packet(4, Message::Vote));
-    assert!(grants_vote(&mut restarted));
+    assert!(!grants_vote(&mut restarted_node));
+    restarted_node.step(ms(100) + promise, &node(2), packet(4, Message::Vote));
+    assert!(grants_vote(&mut restarted_node));
 }
 
 #[test]
-fn request_for_a_vote_during_a_promise_does_not_change_the_term() {
+fn vote_request_during_promise_does_not_change_term() {
     let mut electors = cluster();
     electors[1].step(ms(1500), &node(2), packet(9, Message::Vote));
     assert_eq!(electors[1].term(), 1);
@@ -143,7 +143,7 @@ fn request_for_a_vote_during_a_promise_does_not_change_the_term() {
 }
 
 #[test]
-fn leader_without_a_majority_resigns_and_another_is_elected() {
+fn isolated_leader_resigns_and_is_replaced() {
     let mut electors = cluster();
     let mut now = ms(1000);
     while electors[1]
@@ -160,24 +160,24 @@ fn leader_without_a_majority_resigns_and_another_is_elected() {
         for elector in &mut electors {
             elector.tick(now);
         }
-        settle(&mut electors, now, Some(0));
+        deliver_all(&mut electors, now, Some(0));
     }
     assert_eq!(electors[1].leader(now), Some((node(1), 2)));
     assert_eq!(electors[0].leader(now), None);
 }
 
 #[test]
-fn messages_from_unknown_nodes_and_from_itself_are_ignored() {
+fn messages_from_self_or_unknown_nodes_are_ignored() {
     let mut voter = elector(0, (0, None), ms(0));
-    for stranger in ["n0", "n9", "c1"] {
-        voter.step(ms(5), &stranger.into(), packet(4, Message::Vote));
+    for sender in ["n0", "n9", "c1"] {
+        voter.step(ms(5), &sender.into(), packet(4, Message::Vote));
     }
     let output = voter.output();
     assert!(output.vote.is_none() && output.messages.is_empty());
 }
 
 #[test]
-fn output_that_is_not_taken_stays_bounded() {
+fn undrained_output_is_bounded() {
     let [_, mut voter, _] = cluster();
     let renewal = Message::Renew {
         sent_at_micros: 0,
@@ -193,16 +193,16 @@ fn output_that_is_not_taken_stays_bounded() {
 
 /// A restart resets the leader's clock, so an old acknowledgement may carry any time.
 #[test]
-fn acknowledgement_of_an_earlier_term_grants_no_lease() {
-    let mut restarted = elector(0, (1, Some(node(0))), ms(0));
-    let now = restarted.deadline();
-    restarted.tick(now);
-    restarted.step(now, &node(1), packet(2, Message::PreVoteGranted));
-    restarted.step(now, &node(1), packet(2, Message::VoteGranted));
+fn stale_term_ack_does_not_grant_lease() {
+    let mut restarted_node = elector(0, (1, Some(node(0))), ms(0));
+    let now = restarted_node.deadline();
+    restarted_node.tick(now);
+    restarted_node.step(now, &node(1), packet(2, Message::PreVoteGranted));
+    restarted_node.step(now, &node(1), packet(2, Message::VoteGranted));
     let sent_at_micros = now.as_micros() as u64;
-    let renewed = Message::Renewed { sent_at_micros };
-    restarted.step(now, &node(1), packet(1, renewed));
-    assert_eq!(restarted.leader(now), None);
-    restarted.step(now, &node(1), packet(2, renewed));
-    assert_eq!(restarted.leader(now), Some((node(0), 2)));
+    let ack = Message::Renewed { sent_at_micros };
+    restarted_node.step(now, &node(1), packet(1, ack));
+    assert_eq!(restarted_node.leader(now), None);
+    restarted_node.step(now, &node(1), packet(2, ack));
+    assert_eq!(restarted_node.leader(now), Some((node(0), 2)));
 }

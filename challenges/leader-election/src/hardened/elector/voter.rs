@@ -1,4 +1,5 @@
-//! A voter grants votes, follows a leader, and keeps its promise to that leader.
+//! The voter role: grants votes and follows a leader. On every lease renewal, a voter makes a *promise* not to vote for
+//! another node for slightly longer than the lease.
 
 use std::time::Duration;
 
@@ -17,8 +18,8 @@ impl Elector {
         }
     }
 
-    /// Replies whether the node would vote for a candidate. A pre-vote is not binding.
-    pub(super) fn pre_vote(&mut self, now: Duration, from: &NodeId, term: Term) {
+    /// Handles a pre-vote request, which asks whether this node would vote for the sender. The reply is not binding.
+    pub(super) fn on_pre_vote_request(&mut self, now: Duration, from: &NodeId, term: Term) {
         if term <= self.term {
             return self.send(from, Message::Refused);
         }
@@ -37,13 +38,14 @@ impl Elector {
         self.defer_to(now, from);
     }
 
-    /// Defers this node's own candidacy in favor of another candidate. The node never defers twice in a row,
-    /// because that candidate may be able to send but not receive. If both nodes are candidates, only the
-    /// later one in the order of succession defers.
-    fn defer_to(&mut self, now: Duration, to: &NodeId) {
+    /// Defers this node's own candidacy in favor of another candidate. The node never defers twice in a row, because
+    /// the other candidate may be able to send but not receive. If both nodes are candidates, only the later one in the
+    /// order of succession defers.
+    fn defer_to(&mut self, now: Duration, other_candidate: &NodeId) {
         let should_defer = match &self.role {
             Role::Candidate(candidate) => {
-                candidate.is_in_pre_vote() && self.rank(to) < self.rank(&self.id)
+                candidate.is_in_pre_vote()
+                    && self.succession_rank(other_candidate) < self.succession_rank(&self.id)
             }
             Role::Follower => true,
             Role::Leader(_) => false,
@@ -57,7 +59,7 @@ impl Elector {
 
     /// Votes at most once in a term, and never while a promise or the node's own lease is in effect. A request that
     /// arrives during that time changes nothing, not even the node's term.
-    pub(super) fn vote(&mut self, now: Duration, from: &NodeId, term: Term) {
+    pub(super) fn on_vote_request(&mut self, now: Duration, from: &NodeId, term: Term) {
         if term < self.term {
             return self.send(from, Message::Refused);
         }
@@ -68,7 +70,7 @@ impl Elector {
             self.enter_term(now, term);
         }
         match &self.voted_for {
-            None => self.persist(term, Some(from.clone())),
+            None => self.persist_term_and_vote(term, Some(from.clone())),
             // The request arrived twice, or the reply was lost.
             Some(candidate) if candidate == from => {}
             Some(_) => return,
@@ -83,14 +85,14 @@ impl Elector {
     /// The node may follow a new leader despite a promise to an earlier one. The quorum that elected the new leader
     /// shares a voter with the quorum of every old lease. That voter's promise had expired, so the old leases have
     /// expired too.
-    pub(super) fn follow(&mut self, now: Duration, leader: &NodeId, term: Term) -> bool {
+    pub(super) fn follow_leader(&mut self, now: Duration, leader: &NodeId, term: Term) -> bool {
         if term < self.term {
             self.send(leader, Message::Refused);
             return false;
         }
         if term > self.term || self.voted_for.is_none() {
             // Persist this before replying, so that the node cannot vote in this term after a restart.
-            self.persist(term, Some(leader.clone()));
+            self.persist_term_and_vote(term, Some(leader.clone()));
         }
         self.role = Role::Follower;
         self.leader = Some(leader.clone());

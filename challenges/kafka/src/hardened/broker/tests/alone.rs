@@ -16,7 +16,7 @@ pub struct SingleBroker {
     pub now: Instant,
 }
 
-/// Returns a node in its first incarnation.
+/// Returns the first incarnation of a node.
 pub fn member(node: usize) -> Member {
     Member {
         node,
@@ -24,8 +24,8 @@ pub fn member(node: usize) -> Member {
     }
 }
 
-/// Creates a message without contents from this incarnation of a peer.
-pub fn batch(incarnation: u64) -> Batch {
+/// Creates an empty batch from the given incarnation of a peer.
+pub fn empty_batch(incarnation: u64) -> Batch {
     Batch {
         incarnation,
         ..Batch::default()
@@ -33,16 +33,16 @@ pub fn batch(incarnation: u64) -> Batch {
 }
 
 impl SingleBroker {
-    /// Starts a broker with three replicas, and drops its first messages.
-    pub fn start(node: usize, nodes: usize) -> Self {
+    /// Starts a broker with a replication factor of three, and discards its initial messages.
+    pub fn start(node: usize, node_count: usize) -> Self {
         let now = Instant::now();
-        let mut broker = Broker::new(node, nodes, Settings::default());
+        let mut broker = Broker::new(node, node_count, Settings::default());
         broker.start(1, now);
-        broker.take_due(now);
+        broker.take_due_batches(now);
         Self { broker, now }
     }
 
-    /// Returns the record that the broker knows.
+    /// Returns the broker's current leadership record for shard 0.
     pub fn leadership(&self) -> Leadership {
         let record = self.broker.shards[0].leadership.clone();
         record.expect("the first incarnation knows a record")
@@ -52,28 +52,33 @@ impl SingleBroker {
         self.broker.receive(node, batch, self.now);
     }
 
-    /// Returns the message that is due for a node, or an empty one. Discards messages for other nodes.
-    pub fn sent_to(&mut self, node: usize) -> Batch {
-        let mut due = self.broker.take_due(self.now).into_iter();
-        let sent = due.find(|(to, _)| *to == node);
-        sent.map(|(_, batch)| batch).unwrap_or_default()
+    /// Returns the batch that is due for `node`, or an empty batch if none is due. Discards the batches for other
+    /// nodes.
+    pub fn take_batch_for(&mut self, node: usize) -> Batch {
+        let mut due_batches = self.broker.take_due_batches(self.now).into_iter();
+        let addressed_batch = due_batches.find(|(to, _)| *to == node);
+        addressed_batch.map(|(_, batch)| batch).unwrap_or_default()
     }
 
-    /// Advances time by up to `ms` milliseconds, during which only `responsive_nodes` acknowledge messages. Stops
-    /// early if the broker proposes a record, and returns that record.
-    pub fn run(&mut self, ms: u64, responsive_nodes: &[usize]) -> Option<Leadership> {
-        let end = self.now + Duration::from_millis(ms);
+    /// Advances time by up to `duration_ms`, during which only `responsive_nodes` acknowledge messages. Stops early if
+    /// the broker proposes a record, and returns that record.
+    pub fn run_until_proposal(
+        &mut self,
+        duration_ms: u64,
+        responsive_nodes: &[usize],
+    ) -> Option<Leadership> {
+        let end = self.now + Duration::from_millis(duration_ms);
         while self.now < end {
             self.now += TICK;
             self.broker.handle_timers(self.now);
-            self.broker.take_due(self.now);
+            self.broker.take_due_batches(self.now);
             for &node in responsive_nodes {
                 let received = u64::MAX;
                 self.receive(
                     node,
                     Batch {
                         received,
-                        ..batch(1)
+                        ..empty_batch(1)
                     },
                 );
             }

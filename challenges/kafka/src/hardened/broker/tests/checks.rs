@@ -1,48 +1,50 @@
-//! Invariants that hold at every moment, and those that hold after the faults have ended.
+//! Checks safety invariants at every step, and convergence after the faults have ended.
 
 use std::collections::BTreeMap;
 
 use tokio::sync::oneshot::error::TryRecvError;
 
 use super::faults::FaultRates;
-use super::world::World;
+use super::world::SimulatedCluster;
 
-/// The number of already checked entries that are compared again whenever a journal changes.
+/// How many previously verified entries are compared again whenever a journal changes.
 const RECHECKED_ENTRIES: usize = 50;
 
-/// Milliseconds without faults after which all brokers must agree.
+/// How long the cluster runs without faults before all brokers must agree.
 const FAULT_FREE_PERIOD_MS: u64 = 10_000;
 
-impl World {
+impl SimulatedCluster {
     /// Asserts that all brokers commit the same entries in the same order, and that no offset is
     /// acknowledged for two messages.
-    pub fn check(&mut self) {
+    pub fn check_invariants(&mut self) {
         for (node, broker) in self.brokers.iter().enumerate() {
             let Some(broker) = broker else { continue };
-            for (number, shard) in broker.shards.iter().enumerate() {
-                let lengths = (shard.journal.len(), shard.journal.committed());
-                if std::mem::replace(&mut self.checked[node][number], lengths) == lengths {
+            for (shard_index, shard) in broker.shards.iter().enumerate() {
+                let lengths = (shard.journal.len(), shard.journal.committed_len());
+                if std::mem::replace(&mut self.checked_lengths[node][shard_index], lengths)
+                    == lengths
+                {
                     continue;
                 }
-                let committed = &mut self.committed[number];
-                let local_entries = shard.journal.entries(0..shard.journal.committed());
-                let common_len = committed.len().min(local_entries.len());
-                let begin = common_len.saturating_sub(RECHECKED_ENTRIES);
+                let expected_entries = &mut self.committed_entries[shard_index];
+                let local_entries = shard.journal.entries(0..shard.journal.committed_len());
+                let common_len = expected_entries.len().min(local_entries.len());
+                let start = common_len.saturating_sub(RECHECKED_ENTRIES);
                 assert_eq!(
-                    local_entries[begin..common_len],
-                    committed[begin..common_len],
-                    "n{node} committed a different journal for shard {number}"
+                    local_entries[start..common_len],
+                    expected_entries[start..common_len],
+                    "n{node} committed a different journal for shard {shard_index}"
                 );
-                committed.extend_from_slice(&local_entries[common_len..]);
+                expected_entries.extend_from_slice(&local_entries[common_len..]);
             }
         }
-        let acknowledged = &mut self.acknowledged;
-        self.sends.retain_mut(|(key, msg, receiver)| {
+        let acked_messages = &mut self.acked_messages;
+        self.pending_sends.retain_mut(|(key, msg, receiver)| {
             let outcome = receiver.try_recv();
             if let Ok(offset) = outcome {
-                let log = acknowledged.entry(key.clone()).or_default();
-                let other = log.insert(offset, *msg);
-                assert_eq!(other, None, "offset {offset} was acknowledged twice");
+                let log = acked_messages.entry(key.clone()).or_default();
+                let previous_msg = log.insert(offset, *msg);
+                assert_eq!(previous_msg, None, "offset {offset} was acknowledged twice");
             }
             outcome == Err(TryRecvError::Empty)
         });
@@ -51,32 +53,48 @@ impl World {
     /// Ends all faults, and asserts that every broker then has all committed entries.
     pub fn assert_converges(&mut self) {
         self.rates = FaultRates::default();
-        self.cuts.clear();
-        self.planned_kills.clear();
+        self.cut_links.clear();
+        self.scheduled_kills.clear();
         self.restart_at.fill(self.now);
         for _ in 0..FAULT_FREE_PERIOD_MS {
             self.step(0.0);
         }
         for (node, broker) in self.brokers.iter().enumerate() {
-            let broker = broker.as_ref().expect("all nodes run");
-            for (number, shard) in broker.shards.iter().enumerate() {
-                let (len, committed) = (shard.journal.len(), &self.committed[number]);
-                assert_eq!(len, committed.len(), "n{node}, shard {number}: {shard:?}");
-                assert_eq!(shard.journal.committed(), len, "n{node}, shard {number}");
+            let broker = broker.as_ref().expect("all nodes are running");
+            for (shard_index, shard) in broker.shards.iter().enumerate() {
+                let (len, expected_entries) =
+                    (shard.journal.len(), &self.committed_entries[shard_index]);
+                assert_eq!(
+                    len,
+                    expected_entries.len(),
+                    "n{node}, shard {shard_index}: {shard:?}"
+                );
+                assert_eq!(
+                    shard.journal.committed_len(),
+                    len,
+                    "n{node}, shard {shard_index}"
+                );
                 let entries = shard.journal.entries(0..len);
-                assert_eq!(entries, committed, "n{node}, shard {number}");
-                assert!(shard.requests.is_empty(), "n{node}, shard {number}");
+                assert_eq!(entries, expected_entries, "n{node}, shard {shard_index}");
+                assert!(shard.requests.is_empty(), "n{node}, shard {shard_index}");
                 assert!(broker.wake_at() > self.now);
             }
-            for (key, log) in &self.acknowledged {
-                let from = BTreeMap::from([(key.as_str().into(), 0)]);
-                let read = broker.poll(&from).remove(key.as_str()).unwrap_or_default();
-                for (offset, msg) in log.range(..read.len() as u64) {
-                    assert_eq!(read[*offset as usize], (*offset, (*msg).into()), "n{node}");
+            for (key, log) in &self.acked_messages {
+                let start_offsets = BTreeMap::from([(key.as_str().into(), 0)]);
+                let polled_messages = broker
+                    .poll(&start_offsets)
+                    .remove(key.as_str())
+                    .unwrap_or_default();
+                for (offset, msg) in log.range(..polled_messages.len() as u64) {
+                    assert_eq!(
+                        polled_messages[*offset as usize],
+                        (*offset, (*msg).into()),
+                        "n{node}"
+                    );
                 }
             }
         }
-        let unanswered = self.sends.len();
-        assert_eq!(unanswered, 0, "sends of running nodes are not answered");
+        let pending_count = self.pending_sends.len();
+        assert_eq!(pending_count, 0, "running nodes left sends unanswered");
     }
 }

@@ -1,11 +1,11 @@
-//! The faults: nodes that are cut off or killed, and messages that are lost, duplicated or late.
+//! Fault injection: partitions and kills nodes, and loses, duplicates and delays messages.
 
 use std::time::Duration;
 
 use rand::RngExt;
 use tokio::time::Instant;
 
-use super::world::World;
+use super::world::SimulatedCluster;
 use crate::hardened::leadership::Leadership;
 
 /// How often each fault happens.
@@ -15,67 +15,67 @@ pub struct FaultRates {
     pub loss: f64,
     /// Fraction of messages that are delivered twice.
     pub duplication: f64,
-    /// Longest delay of all but the late messages.
-    pub delay_max_ms: u64,
-    /// Fraction of messages that take up to [`MAX_LATENESS_MS`].
+    /// The maximum delay of a message that is not late.
+    pub max_delay_ms: u64,
+    /// Fraction of messages that are late, which means that they are delayed by up to [`MAX_LATENESS_MS`].
     pub late: f64,
     /// Probability per millisecond that a link or a node is cut off.
     pub cuts: f64,
-    /// Probability per millisecond that all links work again.
+    /// Probability per millisecond that all cut links are restored.
     pub heals: f64,
     /// Probability per millisecond that a node is killed.
     pub kills: f64,
-    /// Probability that a leader is killed just after another node got in sync with it.
+    /// Probability that a leader is killed just after a node has joined its in-sync replicas.
     pub leader_kills: f64,
     /// Fraction of lin-kv calls that return an error although they took effect.
     pub lin_kv_errors: f64,
 }
 
-/// Longest delay of a late message: long enough for a node to join in the meantime.
+/// The maximum delay of a late message. It is long enough for a node to join the in-sync replicas in the meantime.
 const MAX_LATENESS_MS: u64 = 2000;
 
-/// Longest time that a killed node is down.
+/// The maximum time until a killed node restarts.
 const MAX_DOWNTIME_MS: u64 = 3000;
 
-impl World {
-    /// Generates the faults of this millisecond.
+impl SimulatedCluster {
+    /// Injects random faults for the current millisecond.
     pub fn inject_faults(&mut self) {
         let nodes = self.brokers.len();
         if self.rng.random_bool(self.rates.cuts) {
-            let a = self.rng.random_range(0..nodes);
-            let b = self.rng.random_range(0..nodes);
+            let sender = self.rng.random_range(0..nodes);
+            let receiver = self.rng.random_range(0..nodes);
             if self.rng.random_bool(0.5) {
-                self.cuts.push((a, b))
+                self.cut_links.push((sender, receiver));
             } else {
-                self.isolate(a)
+                self.isolate(sender);
             }
         }
         if self.rng.random_bool(self.rates.heals) {
-            self.cuts.clear();
+            self.cut_links.clear();
         }
         if self.rng.random_bool(self.rates.kills) {
             let node = self.rng.random_range(0..nodes);
             self.kill(node);
         }
         let now = self.now;
-        let due: Vec<_> = self
-            .planned_kills
+        let due_kills: Vec<_> = self
+            .scheduled_kills
             .extract_if(.., |(at, _)| *at <= now)
             .collect();
-        for (_, node) in due {
+        for (_, node) in due_kills {
             self.kill(node);
         }
     }
 
-    /// Plans the most dangerous fault after a node has joined: the leader dies and the previous in-sync followers are
-    /// cut off, so that the new follower has to take over.
-    pub fn plan_leader_kill(&mut self, previous_record: &Leadership) {
+    /// With probability `leader_kills`, schedules the worst case after a node has joined the in-sync replicas: the
+    /// leader dies and the other in-sync followers may be cut off, so that the new follower has to take over.
+    pub fn maybe_schedule_leader_kill(&mut self, previous_record: &Leadership) {
         if !self.rng.random_bool(self.rates.leader_kills) {
             return;
         }
         let delay = Duration::from_millis(self.rng.random_range(0..30));
         let leader = previous_record.leader.node;
-        self.planned_kills.push((self.now + delay, leader));
+        self.scheduled_kills.push((self.now + delay, leader));
         for member in &previous_record.in_sync {
             if member.node != leader && self.rng.random_bool(0.5) {
                 self.isolate(member.node);
@@ -84,26 +84,26 @@ impl World {
     }
 
     /// Returns the arrival time of each copy of a message that is sent now.
-    pub fn arrivals(&mut self) -> Vec<Instant> {
+    pub fn arrival_times(&mut self) -> Vec<Instant> {
         let copies = 1 + usize::from(self.rng.random_bool(self.rates.duplication));
-        let mut arrivals = Vec::new();
+        let mut arrival_times = Vec::new();
         for _ in 0..copies {
-            let delay_max_ms = if self.rng.random_bool(self.rates.late) {
+            let max_delay_ms = if self.rng.random_bool(self.rates.late) {
                 MAX_LATENESS_MS
             } else {
-                self.rates.delay_max_ms
+                self.rates.max_delay_ms
             };
-            let delay = Duration::from_millis(self.rng.random_range(0..=delay_max_ms));
+            let delay = Duration::from_millis(self.rng.random_range(0..=max_delay_ms));
             if !self.rng.random_bool(self.rates.loss) {
-                arrivals.push(self.now + delay);
+                arrival_times.push(self.now + delay);
             }
         }
-        arrivals
+        arrival_times
     }
 
     fn isolate(&mut self, node: usize) {
         for other in 0..self.brokers.len() {
-            self.cuts.extend([(node, other), (other, node)]);
+            self.cut_links.extend([(node, other), (other, node)]);
         }
     }
 
@@ -119,7 +119,7 @@ impl World {
     /// Returns whether every shard has another running in-sync replica. Only then does DESIGN.md guarantee that a kill
     /// loses nothing.
     fn is_safe_to_kill(&self, node: usize) -> bool {
-        let survives = |leadership: &Leadership| {
+        let has_survivor = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {
                 let is_running = self.brokers[member.node].is_some();
                 member.node != node
@@ -128,6 +128,9 @@ impl World {
             })
         };
         let proposed_records = self.lin_kv_calls.iter().map(|call| &call.proposal.to);
-        self.lin_kv.iter().chain(proposed_records).all(survives)
+        self.lin_kv_records
+            .iter()
+            .chain(proposed_records)
+            .all(has_survivor)
     }
 }

@@ -1,31 +1,31 @@
-//! Tests of which messages a broker ignores, and which it sends without delay.
+//! Tests that a broker ignores stale messages and sends urgent ones immediately.
 
 use tokio::time::Instant;
 
-use super::alone::{SingleBroker, batch, member};
+use super::alone::{SingleBroker, empty_batch, member};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Entry;
 use crate::hardened::placement;
-use crate::hardened::wire::{Ack, Appended, Batch, Forwarded};
+use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
-/// Creates a message that commits an offset of the key `a`.
-fn with_offset(incarnation: u64) -> Batch {
+/// Creates a batch with a committed offset for key `a`.
+fn batch_with_offset(incarnation: u64) -> Batch {
     Batch {
         offsets: [("a".into(), 5)].into(),
-        ..batch(incarnation)
+        ..empty_batch(incarnation)
     }
 }
 
 /// Creates a message with the first entry of shard 0.
-fn with_entry(epoch: u64) -> Batch {
+fn batch_with_entry(epoch: u64) -> Batch {
     let entry = Entry {
         key: "a".into(),
         msg: 1.into(),
         origin: member(0),
         number: 1,
     };
-    let appended = Appended {
+    let appended = AppendEntries {
         version: epoch,
         epoch,
         base: 0,
@@ -36,11 +36,11 @@ fn with_entry(epoch: u64) -> Batch {
     };
     Batch {
         appended: vec![(0, appended)],
-        ..batch(1)
+        ..empty_batch(1)
     }
 }
 
-fn with_ack(epoch: u64) -> Batch {
+fn batch_with_ack(epoch: u64) -> Batch {
     let ack = Ack {
         version: epoch,
         epoch,
@@ -50,75 +50,77 @@ fn with_ack(epoch: u64) -> Batch {
     };
     Batch {
         acks: vec![(0, ack)],
-        ..batch(1)
+        ..empty_batch(1)
     }
 }
 
 /// Returns the number of entries of shard 0 in a message.
-fn entries_in(batch: &Batch) -> usize {
-    let of_shard = batch.appended.iter().filter(|(shard, _)| *shard == 0);
-    of_shard.map(|(_, appended)| appended.entries.len()).sum()
+fn entry_count(batch: &Batch) -> usize {
+    let shard_appends = batch.appended.iter().filter(|(shard, _)| *shard == 0);
+    shard_appends
+        .map(|(_, appended)| appended.entries.len())
+        .sum()
 }
 
-/// Starts a follower that has sent a client's message to `n0`, and then learns that `n1` leads.
-fn after_change_of_leader(node: usize) -> SingleBroker {
+/// Starts a follower, has it forward a client's message to `n0`, and then informs it that `n1` is the new leader.
+fn broker_after_leader_change(node: usize) -> SingleBroker {
     let mut keys = (0..).map(|key: u32| key.to_string());
     let key = keys.find(|key| placement::shard_of(key, 3) == 0);
     let key = key.expect("shard 0 has keys");
     let mut fixture = SingleBroker::start(node, 3);
     fixture.broker.submit(key.into(), 1.into(), fixture.now);
-    assert_eq!(fixture.sent_to(0).forwarded.len(), 1);
-    let newer = fixture
+    assert_eq!(fixture.take_batch_for(0).forwarded.len(), 1);
+    let new_record = fixture
         .leadership()
-        .led_by(member(1), vec![member(1), member(2)]);
-    fixture.broker.adopt(0, newer, fixture.now);
+        .with_new_leader(member(1), vec![member(1), member(2)]);
+    fixture.broker.apply_leadership(0, new_record, fixture.now);
     fixture
 }
 
 #[test]
-fn message_before_the_start_is_ignored() {
+fn message_before_startup_is_ignored() {
     let mut broker = Broker::new(0, 3, Settings::default());
-    broker.receive(1, with_offset(1), Instant::now());
+    broker.receive(1, batch_with_offset(1), Instant::now());
     assert!(broker.offsets.is_empty());
 }
 
 #[test]
 fn message_from_an_earlier_incarnation_is_ignored() {
     let mut n0 = SingleBroker::start(0, 3);
-    n0.receive(1, batch(2));
-    n0.receive(1, with_offset(1));
+    n0.receive(1, empty_batch(2));
+    n0.receive(1, batch_with_offset(1));
     assert!(n0.broker.offsets.is_empty());
-    n0.receive(1, with_offset(2));
+    n0.receive(1, batch_with_offset(2));
     assert_eq!(n0.broker.offsets["a"], 5);
 }
 
 #[test]
-fn follower_stores_only_entries_of_the_leader_and_epoch_that_it_knows() {
+fn follower_ignores_entries_from_wrong_leader_or_epoch() {
     let mut n2 = SingleBroker::start(2, 3);
-    n2.receive(1, with_entry(0));
-    n2.receive(0, with_entry(1));
+    n2.receive(1, batch_with_entry(0));
+    n2.receive(0, batch_with_entry(1));
     assert_eq!(n2.broker.shards[0].journal.len(), 0);
-    n2.receive(0, with_entry(0));
+    n2.receive(0, batch_with_entry(0));
     assert_eq!(n2.broker.shards[0].journal.len(), 1);
 }
 
 #[test]
-fn follower_sends_its_record_only_for_an_ack_of_an_earlier_epoch() {
+fn follower_answers_only_stale_acks_with_leadership_record() {
     let mut n0 = SingleBroker::start(0, 3);
-    let newer = n0
+    let new_record = n0
         .leadership()
-        .led_by(member(1), vec![member(1), member(2)]);
-    n0.broker.adopt(0, newer.clone(), n0.now);
-    n0.receive(2, with_ack(1));
-    assert_eq!(n0.sent_to(2).leaderships, []);
-    n0.receive(2, with_ack(0));
-    assert_eq!(n0.sent_to(2).leaderships, [(0, newer)]);
+        .with_new_leader(member(1), vec![member(1), member(2)]);
+    n0.broker.apply_leadership(0, new_record.clone(), n0.now);
+    n0.receive(2, batch_with_ack(1));
+    assert_eq!(n0.take_batch_for(2).leaderships, []);
+    n0.receive(2, batch_with_ack(0));
+    assert_eq!(n0.take_batch_for(2).leaderships, [(0, new_record)]);
 }
 
 #[test]
-fn leader_replicates_a_forwarded_request_at_once() {
+fn leader_replicates_forwarded_request_immediately() {
     let mut n0 = SingleBroker::start(0, 3);
-    let request = Forwarded {
+    let request = ForwardedRequests {
         first: 1,
         requests: vec![("a".into(), 1.into())],
     };
@@ -127,18 +129,27 @@ fn leader_replicates_a_forwarded_request_at_once() {
         1,
         Batch {
             forwarded,
-            ..batch(1)
+            ..empty_batch(1)
         },
     );
-    assert_eq!(entries_in(&n0.sent_to(2)), 1);
+    assert_eq!(entry_count(&n0.take_batch_for(2)), 1);
 }
 
 #[test]
-fn request_in_flight_goes_to_the_new_leader_at_once() {
-    assert_eq!(after_change_of_leader(2).sent_to(1).forwarded.len(), 1);
+fn pending_request_is_resent_to_new_leader_immediately() {
+    assert_eq!(
+        broker_after_leader_change(2)
+            .take_batch_for(1)
+            .forwarded
+            .len(),
+        1
+    );
 }
 
 #[test]
-fn new_leader_replicates_its_own_request_in_flight_at_once() {
-    assert_eq!(entries_in(&after_change_of_leader(1).sent_to(2)), 1);
+fn new_leader_replicates_its_pending_request_immediately() {
+    assert_eq!(
+        entry_count(&broker_after_leader_change(1).take_batch_for(2)),
+        1
+    );
 }

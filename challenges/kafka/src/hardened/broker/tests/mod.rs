@@ -1,10 +1,10 @@
 //! Randomized tests of brokers, without a runtime.
 //!
 //! Messages between brokers and replies from lin-kv are lost, duplicated, delayed and reordered far more often than on
-//! a real network. Nodes are cut off and killed. [`world`] holds the brokers and advances time, [`faults`] injects the
-//! faults, and [`checks`] asserts the invariants.
+//! a real network. Nodes are cut off and killed. Module [`world`] simulates the cluster, module [`faults`] injects the
+//! faults, and module [`checks`] asserts the invariants.
 //!
-//! [`messages`], [`proposals`], [`recovery`] and [`takeover`] test single rules on one broker.
+//! Modules [`messages`], [`proposals`], [`recovery`] and [`takeover`] contain unit tests of a single broker.
 
 mod alone;
 mod checks;
@@ -16,12 +16,12 @@ mod takeover;
 mod world;
 
 use faults::FaultRates;
-use world::{Counts, World};
+use world::{EventCounts, SimulatedCluster};
 
 const FAULTS: FaultRates = FaultRates {
     loss: 0.1,
     duplication: 0.2,
-    delay_max_ms: 60,
+    max_delay_ms: 60,
     late: 0.01,
     cuts: 0.0004,
     heals: 0.0008,
@@ -30,7 +30,8 @@ const FAULTS: FaultRates = FaultRates {
     lin_kv_errors: 0.05,
 };
 
-/// Many nodes join and many messages are late, so that batches from before a join arrive after it.
+/// Fault rates under which nodes often rejoin the in-sync replicas and many messages are late. Batches that were sent
+/// before a join then arrive after the join.
 const JOIN_FAULTS: FaultRates = FaultRates {
     loss: 0.2,
     late: 0.1,
@@ -41,28 +42,28 @@ const JOIN_FAULTS: FaultRates = FaultRates {
     ..FAULTS
 };
 
-/// Simulated milliseconds with faults.
+/// How long faults are injected, in simulated time.
 const FAULT_PERIOD_MS: u64 = 20_000;
 
-/// Runs the brokers with faults and then without, for each seed. `EDDY_SEEDS=1000` widens the range
-/// of seeds, as in simulations.
+/// For each seed, runs the cluster with faults and then checks that it converges without faults. Set `EDDY_SEEDS=1000`
+/// to run more seeds.
 fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_rate: f64) {
-    let seeds = std::env::var("EDDY_SEEDS").map(|count| count.parse::<u64>());
-    let mut total = Counts::default();
-    let count = seeds.unwrap_or(Ok(10)).expect("EDDY_SEEDS is a number");
-    for seed in 0..count {
+    let seeds = std::env::var("EDDY_SEEDS").map(|seed_count| seed_count.parse::<u64>());
+    let mut total = EventCounts::default();
+    let seed_count = seeds.unwrap_or(Ok(10)).expect("EDDY_SEEDS is a number");
+    for seed in 0..seed_count {
         eprintln!("seed {seed}");
-        let mut world = World::new(seed, nodes, replicas, rates);
+        let mut cluster = SimulatedCluster::new(seed, nodes, replicas, rates);
         for _ in 0..FAULT_PERIOD_MS {
-            world.step(send_rate);
+            cluster.step(send_rate);
         }
-        world.assert_converges();
-        total += world.counts;
+        cluster.assert_converges();
+        total += cluster.counts;
     }
     eprintln!("{total:?}");
     assert!(total.kills > 10, "{total:?}");
-    assert!(total.changes > 20, "{total:?}");
-    // A batch can be overtaken by the announcement of a join only if a third node can join a pair.
+    assert!(total.record_changes > 20, "{total:?}");
+    // A join announcement can overtake a batch only if a third node can join two in-sync replicas.
     if replicas > 2 {
         assert!(total.joins > 10, "{total:?}");
         assert!(total.overtaken_by_join > 0, "{total:?}");
@@ -85,13 +86,13 @@ fn two_replicas_and_a_spare_agree_under_random_faults() {
 }
 
 #[test]
-fn three_of_five_replicas_agree_under_random_faults() {
+fn three_replicas_on_five_nodes_agree_under_random_faults() {
     assert_replicas_agree(5, 3, FAULTS, 0.01);
 }
 
-/// A late batch rarely arrives in the order that could break a join, so the tests in `shard/follower.rs` also force
-/// that order.
+/// Random faults rarely produce the message order that could break a join, so the tests in `shard/follower.rs` also
+/// force that order.
 #[test]
-fn three_replicas_agree_while_late_batches_cross_joins() {
+fn three_replicas_agree_when_joins_overtake_batches() {
     assert_replicas_agree(3, 3, JOIN_FAULTS, 0.05);
 }

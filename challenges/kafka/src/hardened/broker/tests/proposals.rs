@@ -8,7 +8,7 @@ use super::alone::member;
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::leadership::{Leadership, Proposal};
-use crate::hardened::shard::Pending;
+use crate::hardened::shard::PendingProposal;
 
 const TICK: Duration = Duration::from_millis(50);
 
@@ -26,7 +26,7 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
     panic!("the broker made no proposal");
 }
 
-/// Creates a node that follows n0 and is not in sync, so it queries lin-kv when n0 is silent.
+/// Creates a follower of `n0` that is not in sync. Such a follower queries lin-kv when `n0` is silent.
 fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {
         replicas: 2,
@@ -41,15 +41,15 @@ fn out_of_sync_broker(now: Instant) -> Broker {
 fn proposal_is_retried_after_a_lin_kv_error() {
     let mut now = Instant::now();
     let mut broker = out_of_sync_broker(now);
-    let first = next_proposal(&mut broker, &mut now);
-    broker.on_proposal_failed(&first, now);
+    let first_proposal = next_proposal(&mut broker, &mut now);
+    broker.on_proposal_failed(&first_proposal, now);
     assert!(
         broker.shards[0].pending.is_some(),
-        "the proposal may be in force"
+        "the proposal may have taken effect"
     );
-    assert_eq!(next_proposal(&mut broker, &mut now), first);
-    let current_record = first.from.with_in_sync(vec![member(0)]);
-    broker.on_decided(&first, current_record.clone(), now);
+    assert_eq!(next_proposal(&mut broker, &mut now), first_proposal);
+    let current_record = first_proposal.from.with_in_sync(vec![member(0)]);
+    broker.on_proposal_decided(&first_proposal, current_record.clone(), now);
     assert!(broker.shards[0].pending.is_none());
     assert_eq!(broker.shards[0].leadership, Some(current_record));
 }
@@ -59,20 +59,20 @@ fn proposal_is_retried_after_a_lin_kv_error() {
 fn late_outcome_does_not_clear_a_later_proposal() {
     let mut now = Instant::now();
     let mut broker = out_of_sync_broker(now);
-    let first = next_proposal(&mut broker, &mut now);
-    let newer: Leadership = first.from.with_in_sync(vec![member(0), member(2)]);
-    broker.adopt(0, newer.clone(), now);
+    let first_proposal = next_proposal(&mut broker, &mut now);
+    let new_record: Leadership = first_proposal.from.with_in_sync(vec![member(0), member(2)]);
+    broker.apply_leadership(0, new_record.clone(), now);
     let takeover = Proposal {
         shard: 0,
-        to: newer.led_by(member(2), vec![member(2)]),
-        from: newer,
+        to: new_record.with_new_leader(member(2), vec![member(2)]),
+        from: new_record,
     };
-    broker.shards[0].pending = Some(Pending {
+    broker.shards[0].pending = Some(PendingProposal {
         proposal: takeover.clone(),
         retry_at: None,
     });
-    broker.on_decided(&first, takeover.from.clone(), now);
+    broker.on_proposal_decided(&first_proposal, takeover.from.clone(), now);
     assert!(broker.shards[0].is_taking_over(member(2)));
-    broker.on_decided(&takeover, takeover.to.clone(), now);
-    assert!(broker.shards[0].is_led_here());
+    broker.on_proposal_decided(&takeover, takeover.to.clone(), now);
+    assert!(broker.shards[0].is_leader());
 }

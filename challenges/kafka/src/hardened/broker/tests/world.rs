@@ -14,49 +14,49 @@ use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Entry;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
-use crate::hardened::wire::{Appended, Batch};
+use crate::hardened::wire::{AppendEntries, Batch};
 
 /// A compare-and-set of a leadership record in lin-kv. It may take effect after its caller was killed.
 pub struct LinKvCall {
     caller: Member,
     pub proposal: Proposal,
-    /// When the call takes effect or, once it has, when its reply arrives.
-    at: Instant,
-    /// Once the call has taken effect, the current record, or `None` for an error.
+    /// The time of the call's next event: first its execution, then the arrival of its reply.
+    next_event_at: Instant,
+    /// `None` until the call has been executed. The inner value is the current record, or `None` for an error reply.
     reply: Option<Option<Leadership>>,
 }
 
 /// A message in flight between two brokers.
-struct InFlight {
+struct InFlightMessage {
     arrives_at: Instant,
     from: usize,
     to: usize,
     json: String,
 }
 
-/// Counts of the events that tests must provoke.
+/// Event counts, with which the tests verify that the faults had an effect.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Counts {
+pub struct EventCounts {
     pub kills: u64,
     /// Changes to leadership records.
-    pub changes: u64,
+    pub record_changes: u64,
     /// Changes that added an in-sync replica.
     pub joins: u64,
-    /// Batches sent before a join that arrived after the batch announcing the join, while that batch's entries were
-    /// uncommitted.
+    /// Batches that were sent before a join but arrived after its announcement, while the receiver had later
+    /// uncommitted entries.
     pub overtaken_by_join: u64,
 }
 
-impl AddAssign for Counts {
+impl AddAssign for EventCounts {
     fn add_assign(&mut self, other: Self) {
         self.kills += other.kills;
-        self.changes += other.changes;
+        self.record_changes += other.record_changes;
         self.joins += other.joins;
         self.overtaken_by_join += other.overtaken_by_join;
     }
 }
 
-pub struct World {
+pub struct SimulatedCluster {
     pub rng: ChaCha8Rng,
     pub now: Instant,
     pub rates: FaultRates,
@@ -65,63 +65,62 @@ pub struct World {
     pub brokers: Vec<Option<Broker>>,
     pub incarnations: Vec<u64>,
     pub restart_at: Vec<Instant>,
-    pub planned_kills: Vec<(Instant, usize)>,
-    network: Vec<InFlight>,
-    /// Pairs of a sender and a receiver whose messages are dropped.
-    pub cuts: Vec<(usize, usize)>,
+    pub scheduled_kills: Vec<(Instant, usize)>,
+    network: Vec<InFlightMessage>,
+    /// The links that drop all messages, as `(sender, receiver)` pairs.
+    pub cut_links: Vec<(usize, usize)>,
     /// The current leadership record of each shard.
-    pub lin_kv: Vec<Leadership>,
+    pub lin_kv_records: Vec<Leadership>,
     pub lin_kv_calls: Vec<LinKvCall>,
     /// For each shard, all entries that any broker ever committed.
-    pub committed: Vec<Vec<Entry>>,
-    /// By node and shard, the journal's length and committed length when it was last checked.
-    pub checked: Vec<Vec<(usize, usize)>>,
-    /// Key, message and reply channel of unanswered sends.
-    pub sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
+    pub committed_entries: Vec<Vec<Entry>>,
+    /// The total and committed length of each journal at the last check, indexed by node and shard.
+    pub checked_lengths: Vec<Vec<(usize, usize)>>,
+    /// The key, message and reply channel of each unanswered send.
+    pub pending_sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
     /// The messages that were acknowledged, by key and offset.
-    pub acknowledged: BTreeMap<String, BTreeMap<u64, u64>>,
-    /// For each receiver and shard, the record version and the end position of the longest batch that announced a join
-    /// under that version.
-    announced: BTreeMap<(Member, usize), (u64, usize)>,
-    pub counts: Counts,
+    pub acked_messages: BTreeMap<String, BTreeMap<u64, u64>>,
+    /// The most recent join announcement that each receiver got for each shard, as its record version and end position.
+    join_announcements: BTreeMap<(Member, usize), (u64, usize)>,
+    pub counts: EventCounts,
 }
 
-impl World {
-    pub fn new(seed: u64, nodes: usize, replicas: usize, rates: FaultRates) -> Self {
+impl SimulatedCluster {
+    pub fn new(seed: u64, node_count: usize, replicas: usize, rates: FaultRates) -> Self {
         let now = Instant::now();
         let settings = Settings {
             replicas,
             ..Settings::default()
         };
-        let broker = |node| {
-            let mut broker = Broker::new(node, nodes, settings);
+        let start_broker = |node| {
+            let mut broker = Broker::new(node, node_count, settings);
             broker.start(1, now);
             Some(broker)
         };
-        let initial = |shard| Leadership::initial(shard, nodes, replicas);
+        let initial_record = |shard| Leadership::initial(shard, node_count, replicas);
         Self {
             rng: ChaCha8Rng::seed_from_u64(seed),
             now,
             rates,
             settings,
-            brokers: (0..nodes).map(broker).collect(),
-            incarnations: vec![1; nodes],
-            restart_at: vec![now; nodes],
-            planned_kills: Vec::new(),
+            brokers: (0..node_count).map(start_broker).collect(),
+            incarnations: vec![1; node_count],
+            restart_at: vec![now; node_count],
+            scheduled_kills: Vec::new(),
             network: Vec::new(),
-            cuts: Vec::new(),
-            lin_kv: (0..nodes).map(initial).collect(),
+            cut_links: Vec::new(),
+            lin_kv_records: (0..node_count).map(initial_record).collect(),
             lin_kv_calls: Vec::new(),
-            committed: vec![Vec::new(); nodes],
-            checked: vec![vec![(0, 0); nodes]; nodes],
-            sends: Vec::new(),
-            acknowledged: BTreeMap::new(),
-            announced: BTreeMap::new(),
-            counts: Counts::default(),
+            committed_entries: vec![Vec::new(); node_count],
+            checked_lengths: vec![vec![(0, 0); node_count]; node_count],
+            pending_sends: Vec::new(),
+            acked_messages: BTreeMap::new(),
+            join_announcements: BTreeMap::new(),
+            counts: EventCounts::default(),
         }
     }
 
-    /// Advances by a millisecond, in which each client sends with probability `send_rate`.
+    /// Advances time by one millisecond. Each node receives a client message with probability `send_rate`.
     pub fn step(&mut self, send_rate: f64) {
         self.now += Duration::from_millis(1);
         self.inject_faults();
@@ -133,40 +132,40 @@ impl World {
                 self.brokers[node] = Some(broker);
             }
             if self.rng.random_bool(send_rate) {
-                self.send(node);
+                self.submit_random_message(node);
             }
             if let Some(broker) = &mut self.brokers[node]
                 && broker.wake_at() <= self.now
             {
                 broker.handle_timers(self.now);
             }
-            self.take_output(node);
+            self.flush_output(node);
         }
-        self.deliver();
+        self.deliver_messages();
         self.serve_lin_kv();
-        self.check();
+        self.check_invariants();
     }
 
-    fn send(&mut self, node: usize) {
+    fn submit_random_message(&mut self, node: usize) {
         if let Some(broker) = &mut self.brokers[node] {
             let key = self.rng.random_range(0..8).to_string();
             let msg = self.rng.next_u64() >> 12;
-            let (_, offset) = broker.submit(key.as_str().into(), msg.into(), self.now);
-            self.sends.push((key, msg, offset));
+            let (_, offset_receiver) = broker.submit(key.as_str().into(), msg.into(), self.now);
+            self.pending_sends.push((key, msg, offset_receiver));
         }
     }
 
-    /// Sends the messages and the proposals of a broker.
-    fn take_output(&mut self, node: usize) {
+    /// Sends a broker's due batches over the network, and its proposals to lin-kv.
+    fn flush_output(&mut self, node: usize) {
         let Some(broker) = &mut self.brokers[node] else {
             return;
         };
-        let due = broker.take_due(self.now);
+        let due_batches = broker.take_due_batches(self.now);
         let proposals: Vec<_> = std::iter::from_fn(|| broker.take_proposal()).collect();
-        for (to, batch) in due {
-            let json = serde_json::to_string(&batch).expect("a batch can be written");
-            for arrives_at in self.arrivals() {
-                self.network.push(InFlight {
+        for (to, batch) in due_batches {
+            let json = serde_json::to_string(&batch).expect("a batch can be serialized");
+            for arrives_at in self.arrival_times() {
+                self.network.push(InFlightMessage {
                     arrives_at,
                     from: node,
                     to,
@@ -175,50 +174,56 @@ impl World {
             }
         }
         for proposal in proposals {
-            let delay = self.rng.random_range(0..=2 * self.rates.delay_max_ms);
+            let delay = self.rng.random_range(0..=2 * self.rates.max_delay_ms);
             self.lin_kv_calls.push(LinKvCall {
                 caller: self.member(node),
                 proposal,
-                at: self.now + Duration::from_millis(delay),
+                next_event_at: self.now + Duration::from_millis(delay),
                 reply: None,
             });
         }
     }
 
-    fn deliver(&mut self) {
+    fn deliver_messages(&mut self) {
         let now = self.now;
-        let arrived: Vec<_> = self
+        let arrived_messages: Vec<_> = self
             .network
             .extract_if(.., |message| message.arrives_at <= now)
             .collect();
-        for InFlight { from, to, json, .. } in arrived {
-            if self.brokers[to].is_none() || self.cuts.contains(&(from, to)) {
+        for InFlightMessage { from, to, json, .. } in arrived_messages {
+            if self.brokers[to].is_none() || self.cut_links.contains(&(from, to)) {
                 continue;
             }
-            let batch: Batch = serde_json::from_str(&json).expect("a batch can be read");
-            for (shard, appended) in &batch.appended {
-                self.count_overtaken(to, *shard, appended);
+            let batch: Batch = serde_json::from_str(&json).expect("a batch can be deserialized");
+            for (shard, append) in &batch.appended {
+                self.count_overtaken_batch(to, *shard, append);
             }
             if let Some(broker) = &mut self.brokers[to] {
                 broker.receive(from, batch, now);
             }
-            self.take_output(to);
+            self.flush_output(to);
         }
     }
 
     /// Counts batches that were sent before a join but arrive after its announcement.
-    fn count_overtaken(&mut self, to: usize, shard: usize, appended: &Appended) {
+    fn count_overtaken_batch(&mut self, to: usize, shard: usize, append: &AppendEntries) {
         let receiver = self.member(to);
-        let until = appended.until();
-        let announced = self.announced.entry((receiver, shard)).or_default();
-        if appended.joining {
-            *announced = (*announced).max((appended.version, until));
+        let end = append.end_position();
+        let announcement = self
+            .join_announcements
+            .entry((receiver, shard))
+            .or_default();
+        if append.joining {
+            *announcement = (*announcement).max((append.version, end));
             return;
         }
-        let (version, announced_until) = *announced;
-        let journal = self.brokers[to].as_ref().map(|b| &b.shards[shard].journal);
-        let uncommitted = journal.is_some_and(|j| j.len() > until && j.committed() < j.len());
-        if version == appended.version && announced_until > until && uncommitted {
+        let (version, announced_end) = *announcement;
+        let journal = self.brokers[to]
+            .as_ref()
+            .map(|broker| &broker.shards[shard].journal);
+        let has_uncommitted_entries = journal
+            .is_some_and(|journal| journal.len() > end && journal.committed_len() < journal.len());
+        if version == append.version && announced_end > end && has_uncommitted_entries {
             self.counts.overtaken_by_join += 1;
         }
     }
@@ -226,25 +231,28 @@ impl World {
     /// Executes the lin-kv calls that are due, and delivers the replies that are due.
     fn serve_lin_kv(&mut self) {
         let now = self.now;
-        let due: Vec<_> = self.lin_kv_calls.extract_if(.., |c| c.at <= now).collect();
-        for mut call in due {
+        let due_calls: Vec<_> = self
+            .lin_kv_calls
+            .extract_if(.., |call| call.next_event_at <= now)
+            .collect();
+        for mut call in due_calls {
             let Some(reply) = call.reply.take() else {
                 let leadership = self.compare_and_set(&call.proposal);
                 let is_error = self.rng.random_bool(self.rates.lin_kv_errors);
                 call.reply = Some((!is_error).then_some(leadership));
-                let delay = self.rng.random_range(0..=self.rates.delay_max_ms);
-                call.at = now + Duration::from_millis(delay);
+                let delay = self.rng.random_range(0..=self.rates.max_delay_ms);
+                call.next_event_at = now + Duration::from_millis(delay);
                 self.lin_kv_calls.push(call);
                 continue;
             };
             let node = call.caller.node;
-            let is_same = self.member(node) == call.caller;
-            if let (Some(broker), true) = (&mut self.brokers[node], is_same) {
+            let is_same_incarnation = self.member(node) == call.caller;
+            if let (Some(broker), true) = (&mut self.brokers[node], is_same_incarnation) {
                 match reply {
-                    Some(leadership) => broker.on_decided(&call.proposal, leadership, now),
+                    Some(leadership) => broker.on_proposal_decided(&call.proposal, leadership, now),
                     None => broker.on_proposal_failed(&call.proposal, now),
                 }
-                self.take_output(node);
+                self.flush_output(node);
             }
         }
     }
@@ -256,17 +264,17 @@ impl World {
         }
     }
 
-    /// Changes a leadership record unless it has already changed, and returns the current record.
+    /// Applies a proposal if the stored record still equals `proposal.from`. Returns the resulting record.
     fn compare_and_set(&mut self, proposal: &Proposal) -> Leadership {
         let Proposal { shard, from, to } = proposal;
-        if self.lin_kv[*shard] == *from {
-            self.lin_kv[*shard] = to.clone();
-            self.counts.changes += 1;
-            if to.in_sync.iter().any(|member| !from.includes(*member)) {
+        if self.lin_kv_records[*shard] == *from {
+            self.lin_kv_records[*shard] = to.clone();
+            self.counts.record_changes += 1;
+            if to.in_sync.iter().any(|member| !from.is_in_sync(*member)) {
                 self.counts.joins += 1;
-                self.plan_leader_kill(from);
+                self.maybe_schedule_leader_kill(from);
             }
         }
-        self.lin_kv[*shard].clone()
+        self.lin_kv_records[*shard].clone()
     }
 }
