@@ -1,11 +1,12 @@
-//! Checks histories of other systems for `eddy check`. The checkers of Maelstrom's workloads do not
-//! use this module.
+//! Checks histories that other systems recorded, for `eddy check`. The checkers of Maelstrom's
+//! workloads do not use this module.
 //!
-//! - [`reader`] reads a history file in any tool's format, and infers the meaning of its field
-//!   names and status words. [`read`] wraps it in functions that return a history. These functions
-//!   also read stored runs.
-//! - [`models`] checks a history against a model that is chosen by name.
-//! - [`exact`] searches for a commit order when cycle detection cannot decide an isolation level.
+//! - Module [`reader`] reads a history file in any tool's format, and infers the meaning of the
+//!   file's field names and status words. Module [`read`] wraps the reader in functions that return
+//!   a history. Eddy also uses these functions to load stored runs.
+//! - Module [`models`] checks a history against a named model.
+//! - Module [`exact`] searches for a commit order when cycle detection cannot decide an isolation
+//!   level.
 //!
 //! The public items are re-exported as [`check::models`](crate::check::models) and in [`history`](crate::history).
 

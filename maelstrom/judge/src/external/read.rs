@@ -12,21 +12,21 @@ use crate::history::History;
 ///
 /// # Errors
 ///
-/// Returns an error if the file cannot be read or parsed. It names the file and the line, and what
-/// was expected there.
+/// Returns an error if the file cannot be read or parsed. The error names the file, the line and
+/// the expected input.
 pub fn read_file(path: &Path) -> Result<History> {
     Ok(Transcript::read_file(path)?.to_history())
 }
 
 /// Reads a history from the content of a file: EDN as Jepsen writes it, or JSON, plain or gzipped.
 ///
-/// The entries can follow each other in any layout, or be enclosed in one vector or array. A
-/// missing `:process`, `:f` or `:value` is filled in if it is unambiguous.
+/// The entries can be separated by any whitespace, or be enclosed in one vector or array. A missing
+/// `:process`, `:f` or `:value` is filled in if it is unambiguous.
 ///
 /// # Errors
 ///
-/// Returns an error if the content is not a history, or a line cannot be parsed. It names the line
-/// and what was expected there.
+/// Returns an error if the content is not a history, or a line cannot be parsed. The error names
+/// the line and the expected input.
 pub fn read_bytes(bytes: Vec<u8>) -> Result<History> {
     Ok(Transcript::read(&bytes[..])?.to_history())
 }
@@ -35,7 +35,7 @@ pub fn read_bytes(bytes: Vec<u8>) -> Result<History> {
 ///
 /// # Errors
 ///
-/// Returns an error if a line cannot be parsed. It names the line and what was expected there.
+/// Returns an error if a line cannot be parsed. The error names the line and the expected input.
 pub fn read_edn(text: &str) -> Result<History> {
     read_as(Notation::Edn, text)
 }
@@ -47,7 +47,7 @@ pub fn read_edn(text: &str) -> Result<History> {
 ///
 /// # Errors
 ///
-/// Returns an error if a line cannot be parsed. It names the line and what was expected there.
+/// Returns an error if a line cannot be parsed. The error names the line and the expected input.
 pub fn read_jsonl(text: &str) -> Result<History> {
     read_as(Notation::Json, text)
 }

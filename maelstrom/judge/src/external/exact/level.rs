@@ -1,4 +1,5 @@
-//! The definition of each consistency model, as a rule for reads and an order that commits must respect.
+//! Defines each consistency model by two things: a rule for the writes that a read must see, and a
+//! constraint on the commit order.
 
 use crate::check::txn::anomaly::Order::{self, Data, Process, Realtime};
 use crate::check::txn::model;
@@ -18,41 +19,42 @@ pub(super) enum Rule {
     CursorStability,
     /// The transactions that the reader has read from so far.
     MonotonicAtomicView,
-    /// The transactions that the reader's earlier steps depend on, through any chain of reads and
-    /// overwrites.
+    /// The transactions that the reader's earlier micro-operations depend on, through any chain of
+    /// reads and overwrites.
     MonotonicView,
-    /// The commit order up to the last transaction that the reader has read from so far.
+    /// All transactions up to and including the last-committed one that the reader has read from so
+    /// far.
     MonotonicSnapshot,
     /// Every transaction that the reader reads from.
     ReadAtomic,
-    /// Every transaction that the reader reads from, and the earlier writers of every key that it
-    /// writes.
+    /// Every transaction that the reader reads from, and all earlier writers of the keys that the
+    /// reader writes.
     UpdateAtomic,
-    /// The transactions that the reader depends on through any chain of reads, and of session order
-    /// if the model has sessions.
+    /// The transactions that the reader depends on through any chain of reads. If the model has
+    /// sessions, the chain may also follow session order.
     Causal,
     /// The transactions that the reader depends on through any chain of reads and overwrites.
     ParallelSnapshot,
-    /// The commit order up to the last transaction that the reader reads from.
+    /// All transactions up to and including the last-committed one that the reader reads from.
     Prefix,
-    /// The commit order up to the last transaction that the reader reads from, overwrites or has to
-    /// follow.
+    /// All transactions up to and including the last-committed one that the reader reads from,
+    /// overwrites, or follows in session order or real time.
     Snapshot,
-    /// All earlier transactions, if the reader writes. Otherwise, the writers that it depends on in
-    /// any way.
+    /// All earlier transactions, if the reader writes. Otherwise, the writers on which the reader
+    /// has any kind of dependency.
     UpdateSerial,
     /// All earlier transactions.
     Serial,
     /// The earlier transactions of the reader's session.
     ReadYourWrites,
-    /// The transactions that earlier transactions of the reader's session read from.
+    /// Every transaction that the reader's session has already read from.
     MonotonicReads,
     /// The session predecessors of every transaction that the reader reads from.
     MonotonicWrites,
-    /// For each write that the reader reads, the transactions that the writer's session had read
-    /// from before, transitively.
+    /// If the reader observes a write, every transaction that the writer's session had read from
+    /// before that write, transitively.
     WritesFollowReads,
-    /// Read your writes, monotonic reads and monotonic writes together.
+    /// The union of `ReadYourWrites`, `MonotonicReads` and `MonotonicWrites`.
     Pram,
 }
 
@@ -70,10 +72,10 @@ impl Rule {
 /// A consistency model.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::external) struct Level {
-    /// The name that explanations use.
+    /// The model's name, as printed in explanations.
     pub name: &'static str,
-    /// The strongest Elle model that this model implies. An anomaly under that model also violates
-    /// this one.
+    /// The strongest of Elle's models that this model implies. Any anomaly that Elle finds under
+    /// the implied model also violates this model.
     pub implied_elle_model: &'static str,
     pub(super) rule: Rule,
     pub(super) order: Order,
@@ -141,9 +143,9 @@ impl Level {
         })
     }
 
-    /// Returns a stronger model whose commit order is easier to find, because real time settles most
-    /// choices. Returns `None` if this model already respects real time, or if its search makes no
-    /// choices.
+    /// Returns a stronger model that is cheaper to check, because its real-time constraint fixes
+    /// most of the commit order. Returns `None` if `self` already respects real time, or can be
+    /// checked without backtracking.
     pub fn easier_stronger_level(self) -> Option<Level> {
         use Rule::*;
         Level::named(match self.rule {
@@ -160,7 +162,7 @@ impl Level {
         self.order == Realtime
     }
 
-    /// Returns whether the commit order must respect the order of each session, and not real time.
+    /// Returns whether the commit order must respect session order but not real-time order.
     pub fn has_sessions(self) -> bool {
         self.order == Process
     }
@@ -170,7 +172,8 @@ impl Level {
         self.rule == Rule::Serial
     }
 
-    /// Returns whether the model is linearizability when every transaction is a single operation.
+    /// Returns whether the model is equivalent to linearizability when every transaction is a
+    /// single operation.
     pub fn is_linearizable(self) -> bool {
         (self.rule, self.order) == (Rule::Serial, Realtime)
     }

@@ -1,4 +1,5 @@
-//! Resolves the reads of lists. Each list has one order of elements, and every read must return a prefix of it.
+//! Matches list reads with the appends that they observed. The elements of each list have a single
+//! order, and every read must return a prefix of that order.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -14,19 +15,19 @@ use crate::edn::Value;
 struct LongestRead<'h> {
     reader: Node,
     elements: Cow<'h, [Value]>,
-    /// The append that wrote each element, and the number of transactions that have appended up to
-    /// that element.
+    /// For each element, the append that wrote it, and the number of transactions that have
+    /// appended so far.
     appends: Vec<(Write, u32)>,
 }
 
 struct Lists<'a, 'h> {
     writes: &'a Writes<'a, 'h>,
     initial: &'a [Value],
-    /// Whether reads of each key may show the appends of failed transactions.
+    /// For each key, whether a read may return elements that failed transactions appended.
     may_be_dirty: Vec<bool>,
 }
 
-/// Fills in the reads and versions of `observed`.
+/// Fills in `observed.reads` and `observed.versions` for a list-append history.
 pub(super) fn read(
     observed: &mut Observed,
     writes: &Writes<'_, '_>,
@@ -173,7 +174,7 @@ impl<'h> Lists<'_, 'h> {
         Ok(versions)
     }
 
-    /// Returns the last append in a read's result that the reader did not make itself. `appended` is the
+    /// Returns the last of `read_appends` that another transaction made. `own_append_count` is the
     /// number of elements that the reader itself has appended.
     fn last_foreign_append(
         &self,

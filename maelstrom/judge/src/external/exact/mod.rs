@@ -1,19 +1,21 @@
 //! Decides whether transactions satisfy the definition of a consistency model.
 //!
-//! Elle's method, in `check::txn`, finds cycles among the dependencies that it can infer. A history
-//! without such a cycle can still violate the model, because the order of blind writes is not observed. This module
-//! looks for a witness instead: a commit order in which every read is allowed.
+//! Elle's method (module `check::txn`) infers dependencies between transactions and looks for
+//! cycles. A history without such a cycle can still violate the model, because the order of blind
+//! writes is not observed. This module looks for a witness instead: a commit order in which every
+//! read is allowed.
 //!
-//! - `level` maps each model to a rule that says which writes a read must see.
-//! - `observed` resolves each read to the transaction that wrote its value.
-//! - `rules` checks one transaction against the order before it. A violation is a set of pairs of transactions, of
-//!   which at least one must be swapped.
-//! - `precedence` maintains the order, chooses pairs to swap, and backtracks.
+//! - Module `level` maps each model to a rule for the writes that a read must see.
+//! - Module `observed` resolves each read to the transaction that wrote its value.
+//! - Module `rules` checks one transaction against its predecessors in the order. A violation lists
+//!   pairs of transactions, and at least one pair must be swapped to repair it.
+//! - Module `precedence` maintains the order, chooses pairs to swap, and backtracks.
 //!
-//! For read committed, read atomic, causal consistency and the session guarantees, a violation has at most one pair.
-//! Nothing is chosen, and the search takes polynomial time. The stronger models are NP-complete (Biswas and Enea, "On
-//! the Complexity of Checking Transactional Consistency", OOPSLA 2019). The search starts from the order of
-//! completions, which is close to the commit order of a real database.
+//! For read committed, read atomic, causal consistency and the session guarantees, a violation has
+//! at most one pair. The search then never backtracks, and takes polynomial time. Checking the
+//! stronger models is NP-complete (Biswas and Enea, "On the Complexity of Checking Transactional
+//! Consistency", OOPSLA 2019). The search starts from the order of completions, which is close to
+//! the commit order of a real database.
 
 mod level;
 mod lists;
@@ -54,7 +56,7 @@ pub(in crate::external) enum Decision {
     OutOfSteps,
 }
 
-/// A search for a commit order, which can be continued after it runs out of steps.
+/// A search for a commit order, which can be resumed after its step budget runs out.
 pub(in crate::external) struct Search<'h> {
     txns: Transactions<'h>,
     level: Level,
@@ -70,7 +72,7 @@ impl<'h> Search<'h> {
     ///
     /// # Errors
     ///
-    /// Returns the decision as an error if it can be made without a search.
+    /// Returns `Err` with the final decision if no search is needed.
     pub fn new(
         history: &'h History,
         data: DataType,
@@ -102,13 +104,13 @@ impl<'h> Search<'h> {
         })
     }
 
-    /// Returns whether each value identifies its write, which Elle's method assumes.
+    /// Returns whether each value is written to a key at most once, as Elle's method assumes.
     pub fn has_unique_writes(&self) -> bool {
         self.observed.has_unique_writes
     }
 
-    /// Continues the search until it has taken a total of `steps` steps. A step visits one edge or
-    /// one read.
+    /// Continues the search until it has taken a total of `step_budget` steps. A step visits one
+    /// edge or one read.
     pub fn run(&mut self, steps: usize) -> Decision {
         while let Some(node) = self.precedence.at(self.prefix.len()) {
             if self.precedence.steps + self.prefix.steps > steps {
@@ -170,7 +172,8 @@ impl<'h> Search<'h> {
     }
 }
 
-/// Describes transactions that have no valid order, with the reads that rule each order out.
+/// Builds the finding for transactions that have no valid order. Every order contradicts at least
+/// one of `reads`.
 fn no_order_finding(
     txns: &Transactions<'_>,
     level: Level,

@@ -1,5 +1,5 @@
-//! Extracts the facts that need no search: which transactions committed, and which write each read
-//! returned.
+//! Extracts the facts that can be derived without a search: the committed transactions, and the
+//! write that each read observed.
 
 use std::collections::BTreeMap;
 
@@ -20,11 +20,11 @@ use crate::edn::Value;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Read {
     pub key: Key,
-    /// The position of the read among the steps of its transaction.
+    /// The position of the read among the micro-operations of its transaction.
     pub step: u32,
     /// The writer; `None` for the initial state.
     pub source: Option<Node>,
-    /// For a list, the number of transactions whose appends the read returned. It is 0 for a register.
+    /// For a list, the number of distinct writers in the result. Always 0 for a register.
     pub versions: u32,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct Read {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Update {
     pub key: Key,
-    /// The positions of the first and the last write among the transaction's steps.
+    /// The positions of the first and the last write among the transaction's micro-operations.
     pub first: u32,
     pub last: u32,
 }
@@ -41,9 +41,9 @@ pub(super) struct Update {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Write {
     pub txn: Node,
-    /// The number of earlier writes of the transaction to the key.
+    /// The number of times that the transaction has already written the key.
     pub ordinal: u32,
-    /// Whether it is the last write of the transaction to the key.
+    /// Whether this is the transaction's last write to the key.
     pub is_final: bool,
     /// Whether another write could also be the source of the value.
     pub is_repeated: bool,
@@ -84,8 +84,10 @@ impl<T> PerTransaction<T> {
     }
 }
 
-/// The committed transactions of a history. The graph has one node for each transaction, followed by one
-/// node for each moment of [`RealTime`].
+/// The reads and writes of a history's committed transactions.
+///
+/// The precedence graph has one node for each transaction, followed by one node for each moment of
+/// [`RealTime`]. A moment is the point in time at which a transaction completed.
 pub(super) struct Observed {
     pub data: DataType,
     /// Whether each transaction committed. An indeterminate transaction counts as committed if any
@@ -94,13 +96,14 @@ pub(super) struct Observed {
     pub reads: PerTransaction<Read>,
     /// The updates of each transaction, sorted by key.
     updates: PerTransaction<Update>,
-    /// For each list, the transactions whose appends were read, in the order of the list.
+    /// For each list, the writers of its observed elements, in list order.
     pub versions: Vec<Vec<Node>>,
-    /// The previous transaction of each transaction's session; empty if the model has no sessions.
+    /// For each transaction, its predecessor in the same session. Empty if the model has no
+    /// sessions.
     sessions: Vec<Option<Node>>,
     pub time: RealTime,
-    /// If reads were skipped because several writes could be their source, a message that explains
-    /// this.
+    /// An explanation for the user, if some reads were skipped because their value had several
+    /// possible writers.
     pub ambiguity: Option<String>,
     pub has_unique_writes: bool,
 }
@@ -151,7 +154,7 @@ impl Observed {
         self.is_committed.len() + self.time.moments()
     }
 
-    /// Returns the updates of a node, or nothing if it did not commit.
+    /// Returns the updates of a node, or an empty slice if the transaction did not commit.
     pub fn updates(&self, node: Node) -> &[Update] {
         match self.is_committed.get(node) {
             Some(true) => self.updates.of(node),
@@ -178,7 +181,7 @@ impl Observed {
     pub fn fixed_edges(&self, level: Level) -> Vec<(Node, Node)> {
         let count = self.is_committed.len();
         let mut edges = Vec::new();
-        // Appends that no read shows come after all appends that were read.
+        // Unobserved appends come after all observed appends.
         let mut is_read = HashSet::default();
         for (key, versions) in (0..).zip(&self.versions) {
             edges.extend(versions.windows(2).map(|pair| (pair[0], pair[1])));
@@ -355,7 +358,8 @@ impl<'h> Writes<'_, 'h> {
         self.txns.all[write.txn].is_failed()
     }
 
-    /// Requires a write that was read to be the committed, final write of another transaction.
+    /// Returns an anomaly unless `write`, which `reader` observed, is the committed, final write of
+    /// another transaction.
     pub fn require_installed(&self, reader: Node, key: Key, write: Write) -> Result<(), Obstacle> {
         let (name, detail) = if self.has_failed(write) {
             ("G1a", "which failed")

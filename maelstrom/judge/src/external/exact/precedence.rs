@@ -1,9 +1,10 @@
 //! A total order that respects a growing set of precedence constraints, with backtracking.
 //!
-//! A constraint is an edge of an acyclic graph. It is fixed, chosen, or implied by other edges. When no
-//! pair of a violation can be swapped, the latest choice that contributed is reversed. Unrelated choices
-//! are kept, so independent parts of a long history do not multiply each other's cost (Ginsberg,
-//! "Dynamic Backtracking", 1993).
+//! Each constraint is an edge of an acyclic graph. An edge is fixed from the start, chosen by the
+//! search, or implied by other edges. A violation of the consistency model lists pairs of nodes,
+//! and one pair must be swapped. If no pair can be swapped, the search reverses the latest choice
+//! that led to the conflict. Unrelated choices are kept, so the costs of independent parts of a
+//! long history add up instead of multiplying (Ginsberg, "Dynamic Backtracking", 1993).
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,7 @@ type EdgeId = u32;
 
 const NO_EDGE: EdgeId = EdgeId::MAX;
 
-/// `first` must precede `second`.
+/// The constraint that `first` must precede `second`.
 #[derive(Clone, Copy)]
 struct Edge {
     first: u32,
@@ -23,14 +24,14 @@ struct Edge {
     next: EdgeId,
 }
 
-/// Why an edge exists, or why the edges contradict each other.
+/// The justification for an edge, or for a contradiction between edges.
 #[derive(Clone, Default)]
 struct Proof {
     /// The chosen edges that the proof depends on.
     choices: BTreeSet<EdgeId>,
     /// The edges that are direct premises.
     edges: Vec<EdgeId>,
-    /// The violations that are direct premises.
+    /// The indices of the violations that are direct premises.
     reasons: Vec<usize>,
 }
 
@@ -52,13 +53,12 @@ pub(super) struct Precedence {
     order: Vec<u32>,
     positions: Vec<u32>,
     edges: Vec<Edge>,
-    /// The latest edge into each node.
+    /// For each node, the head of the linked list of its incoming edges.
     incoming: Vec<EdgeId>,
     /// The number of fixed edges, which come first in `edges`. `added` describes the remaining edges.
     fixed: usize,
     added: Vec<AddedEdge>,
-    /// The length of the prefix of the order that has not changed since the last call of
-    /// `take_unchanged`.
+    /// The length of the order's prefix that is unchanged since the last call to `take_unchanged`.
     unchanged: usize,
     /// During a traversal, the edge by which each node was reached.
     reached_by: Vec<EdgeId>,
@@ -67,7 +67,7 @@ pub(super) struct Precedence {
 }
 
 impl Precedence {
-    /// Orders the nodes by number, except that each comes after the nodes that must precede it.
+    /// Sorts the nodes topologically, keeping them in numerical order as far as the edges allow.
     ///
     /// # Errors
     ///
@@ -121,19 +121,20 @@ impl Precedence {
         Some(*self.order.get(position)? as Node)
     }
 
-    /// Returns the length of the prefix of the order that has not changed since the last call.
+    /// Returns the length of the order's prefix that is unchanged since the last call.
     pub fn take_unchanged(&mut self) -> usize {
         std::mem::replace(&mut self.unchanged, self.order.len())
     }
 
-    /// Swaps one of `pairs`, all of which match the current order. If no pair can be swapped,
-    /// reverses an earlier choice.
+    /// Swaps one of `pairs`, each of which is listed in its current order. If no pair can be
+    /// swapped, reverses an earlier choice.
     ///
     /// # Errors
     ///
     /// Returns a refutation if no pair can be swapped under any earlier choices.
     pub fn swap_one(&mut self, pairs: &[(Node, Node)], reason: usize) -> Result<(), Refutation> {
-        // The initial order is nearly right, so the pair that is closest together is the most likely to be wrong.
+        // The initial order is nearly right, so try the closest pair first: it is the most likely
+        // to be misordered.
         let mut pairs = pairs.to_vec();
         pairs.sort_by_key(|&(first, second)| self.positions[second] - self.positions[first]);
         let mut proof = Proof {
@@ -178,7 +179,8 @@ impl Precedence {
         Err(self.refutation(proof))
     }
 
-    /// Moves `node` and whatever must precede it to just before `other`, unless it is before `other` already.
+    /// Moves `node`, together with the nodes that must precede it, to just before `other`. Does
+    /// nothing if `node` already precedes `other`.
     ///
     /// # Errors
     ///
@@ -237,8 +239,8 @@ impl Precedence {
     }
 
     fn add(&mut self, first: Node, second: Node, proof: Proof) {
-        /// Proofs are kept until the search ends. Counting their size as steps lets the budget
-        /// bound memory too.
+        /// Proofs are kept until the search ends. Their size is charged as steps, so that the step
+        /// budget also limits memory use.
         const STEPS_PER_EDGE: usize = 100;
         self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
         let id = self.link(first, second);

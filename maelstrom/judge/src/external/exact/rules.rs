@@ -8,31 +8,32 @@ use crate::check::txn::DataType;
 use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::Key;
 
-/// A read that misses a write that it must see.
+/// A read that failed to observe a required write.
 pub(super) struct Violation {
     pub reader: Node,
     pub read: Read,
     pub missed: Node,
     /// The transactions through which the reader depends on `missed`.
     pub intermediates: Vec<Node>,
-    /// The violation remains as long as all of these pairs are in this order.
+    /// Pairs of transactions in their current order. At least one pair must be swapped to repair
+    /// the violation.
     pub pairs: Vec<(Node, Node)>,
 }
 
 /// How a transaction depends on an earlier transaction.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Dependency {
-    /// It read a write of the earlier transaction.
+    /// The later transaction read a write of the earlier one.
     Read,
-    /// It is the next transaction of the same session.
+    /// The later transaction directly follows the earlier one in the same session.
     Session,
-    /// It overwrote a value that the earlier transaction wrote.
+    /// The later transaction overwrote a value that the earlier one wrote.
     Write,
-    /// It overwrote a value that the earlier transaction read.
+    /// The later transaction overwrote a value that the earlier one read.
     Anti,
 }
 
-/// The progress along a chain of dependencies that leads backwards from a reader.
+/// The state of a traversal that follows a chain of dependencies backward from a reader.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Chain {
     /// At the reader.
@@ -45,8 +46,7 @@ enum Chain {
     Visible,
 }
 
-/// Returns the state of a chain after a dependency, or `None` if the rule does not follow that
-/// dependency.
+/// Returns the state after `dependency` is traversed, or `None` if `rule` ignores that dependency.
 fn follow(rule: Rule, chain: Chain, dependency: Dependency) -> Option<Chain> {
     use {Chain::*, Dependency::*, Rule::*};
     Some(match (rule, chain, dependency) {
@@ -86,10 +86,11 @@ pub(super) struct Prefix {
     positions: Vec<u32>,
     /// The writers of each key, in order.
     writers: Vec<Vec<Node>>,
-    /// For each key, the update transactions that read the key, in commit order. Each is paired with the
-    /// writer that it read from.
+    /// For each key, the update transactions that read the key, in commit order. Each reader is
+    /// paired with the writer of the value that it read.
     readers: Vec<Vec<(Node, Option<Node>)>>,
-    /// For each moment, the transaction that comes last in the order among all that had ended by then.
+    /// For each point in real time, the last-committed transaction among those that had completed
+    /// by then.
     latest: Vec<Node>,
     /// The work so far, in reads and dependencies visited.
     pub steps: usize,
@@ -153,7 +154,7 @@ impl Prefix {
         }
     }
 
-    /// Returns a read that the rule does not allow if `reader` comes next.
+    /// Returns the violation, if any, that would result from appending `reader` to the prefix.
     pub fn violation(
         &mut self,
         reader: Node,
@@ -183,7 +184,8 @@ impl Prefix {
             let Some(mut violation) = self.forbid(stale, observed, rule) else {
                 continue;
             };
-            // A list shows which of two writes came first. For a register, the search can swap them.
+            // The order of two appends to a list is fixed by the reads. Two writes to a register
+            // can still be swapped.
             if let (Some(source), DataType::Register) = (read.source, observed.data) {
                 violation.pairs.push((source, violation.missed));
             }
@@ -192,7 +194,8 @@ impl Prefix {
         None
     }
 
-    /// Decides whether the rule forbids a stale read, which misses the next write of its key and all later ones.
+    /// Returns the violation if `rule` forbids this stale read. A stale read misses the next write
+    /// to its key and all later writes.
     fn forbid(
         &mut self,
         mut stale: Violation,
@@ -213,7 +216,7 @@ impl Prefix {
         sees_all.then_some(stale)
     }
 
-    /// Forbids a stale read if the reader's snapshot must extend to the missed write.
+    /// Returns the violation if the reader's snapshot must include the missed write.
     fn forbid_in_snapshot(
         &mut self,
         mut stale: Violation,
@@ -249,7 +252,8 @@ impl Prefix {
         Some(stale)
     }
 
-    /// Forbids a stale read if a chain of dependencies leads from the reader back to a write that it missed.
+    /// Returns the violation if a chain of dependencies leads from the reader back to a missed
+    /// write.
     fn forbid_by_chain(
         &mut self,
         mut stale: Violation,
@@ -310,8 +314,9 @@ impl Prefix {
         None
     }
 
-    /// Calls `add` with each transaction on which `node` has this kind of dependency, and with the two
-    /// transactions whose order creates that dependency.
+    /// Calls `add` for each transaction on which `node` has this kind of dependency. The second
+    /// argument is the pair of transactions whose order creates the dependency, if that order can
+    /// change.
     fn for_each_dependency(
         &self,
         node: Node,
@@ -375,7 +380,7 @@ impl Prefix {
     }
 }
 
-/// The dependencies that can matter to a read.
+/// The bounds of the search for dependencies that are relevant to a read.
 #[derive(Clone, Copy)]
 struct Window {
     /// The position of the first write that the read missed.

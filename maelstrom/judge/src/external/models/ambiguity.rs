@@ -1,8 +1,9 @@
 //! Withholds a verdict that depends on the meaning of an unknown field.
 //!
-//! A file with one open [question](super::questions) has two possible dialects, and its verdict
-//! holds if both dialects agree. A file with several open questions gets no verdict, so at most
-//! one additional dialect is checked.
+//! Each such field raises a [question](super::questions): does the field have a certain meaning or
+//! not? If a file has one open question, the history is checked under both answers, and the verdict
+//! stands if the two results agree. A file with several open questions gets no verdict, so at most
+//! one additional check is needed.
 
 use super::check_result::{CheckResult, WithRemarks};
 use super::questions::{Impact, Question};

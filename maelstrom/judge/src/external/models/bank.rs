@@ -31,7 +31,8 @@ struct Balances<'h> {
 /// Checks a history of `transfer` and `read` operations. A read returns the balances of all accounts.
 ///
 /// Every read must show the same accounts with the same total, and no negative balance unless
-/// overdrafts are allowed. If the settings give no total, the first read determines it.
+/// overdrafts are allowed. If `settings` does not specify the total, the first read determines the
+/// expected total.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     let mut reads = Vec::new();
@@ -116,7 +117,7 @@ fn balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
     Some(balances)
 }
 
-/// Returns the name and balance of the account at position `number` of a list.
+/// Returns the name and balance of the account at position `index` of a list.
 fn account_of(number: usize, account: &Value) -> Option<(Value, &Value)> {
     if let Some([account, balance]) = account.as_seq() {
         return Some((account.clone(), balance));

@@ -1,8 +1,9 @@
-//! Converts the operations on an object to the canonical form that the models read.
+//! Converts the operations on an object to the canonical form that the models expect.
 //!
-//! The models are independent of file formats. [`wrapping`](super::wrapping) unwraps arguments,
-//! [`survey`](super::survey) finds the keys, and [`replies`](super::replies) interprets the
-//! responses. This module then turns each operation into a [`Call`] with these values:
+//! The models are independent of file formats. Module [`wrapping`](super::wrapping) unwraps
+//! arguments, module [`survey`](super::survey) locates the keys, and module
+//! [`replies`](super::replies) interprets the responses. This module then turns each operation into
+//! a [`Call`] with these values:
 //!
 //! | operation | argument | result |
 //! |---|---|---|
@@ -26,11 +27,11 @@ use crate::history::{Kind, Transcript};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
     pub argument: Cell,
-    /// The value of its completion.
+    /// The value of the completion.
     pub result: Cell,
     /// The positions of the invocation and the completion. They are equal if there is no completion.
     pub positions: [u32; 2],
-    /// The index of its function in the model's list.
+    /// The index of the function in the model's list of functions.
     pub function: u8,
     /// The outcome, which is `info` if there is no completion.
     pub outcome: Kind,
@@ -83,7 +84,7 @@ impl OperationSplitter<'_> {
         }
     }
 
-    /// Returns the response without the key, which many clients include in it.
+    /// Returns the response without the key. Many clients repeat the key in the response.
     pub fn answer(&self, pair: &Pair<'_>, key: Cell) -> Cell {
         let (cells, answer) = (&self.transcript.cells, pair.completion.value);
         match cells.as_seq(answer) {
@@ -107,7 +108,7 @@ impl OperationSplitter<'_> {
         !requested.is_nothing() && self.transcript.cells.are_equal(answer, requested)
     }
 
-    /// Converts an operation on the object with this key to a call.
+    /// Converts an operation to a `Call`. `key` is the key of the operation's object.
     pub fn call(&self, pair: &Pair<'_>, key: Cell, replies: &Replies) -> Call {
         let (argument, answer) = (self.argument(pair), self.answer(pair, key));
         let outcome = || match self.is_echo(pair, answer) {
@@ -166,7 +167,8 @@ impl OperationSplitter<'_> {
         }
     }
 
-    /// Returns the sum after an increment, if increments return sums in this file.
+    /// Returns the counter's total after an increment, or `None` if this file's increments do not
+    /// return a total.
     fn sum(&self, answer: Cell, argument: Cell) -> Option<Cell> {
         let sum = self.transcript.cells.as_integer(answer)?;
         Cell::int(match self.survey.returns_sums? {

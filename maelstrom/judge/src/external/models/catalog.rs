@@ -1,4 +1,4 @@
-//! Lists the models, with their operations and the common aliases of both.
+//! Lists the models and their operations, with the common aliases of each.
 
 use super::collection::Collection;
 use super::operations::{Function, Role};

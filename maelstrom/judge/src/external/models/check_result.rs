@@ -1,4 +1,4 @@
-//! The result type of the simple models' checkers.
+//! Defines `CheckResult`, a general-purpose result type for the checkers of the models.
 
 use super::operations::Attempt;
 use crate::check::findings::{indented, to_edn};
@@ -26,7 +26,8 @@ impl CheckResult {
     }
 
     /// Returns an invalid verdict whose text lists the operations in `proof`. Each operation is
-    /// paired with the index of the entry to cite.
+    /// paired with the history index (of its invocation or its completion) that the finding refers
+    /// to.
     pub(super) fn with_proof(
         anomaly: &str,
         summary: &str,

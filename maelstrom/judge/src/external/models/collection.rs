@@ -1,8 +1,8 @@
 //! Checks queues and stacks.
 //!
 //! Most histories add each element only once. Every violation then matches one of a few patterns,
-//! which [`queue`] and [`stack`] find about as fast as a sort. A history with repeated elements
-//! falls back to the general linearizability search.
+//! which modules [`queue`] and [`stack`] detect in about the time that sorting takes. A history
+//! with repeated elements falls back to the general linearizability search.
 
 use super::check_result::CheckResult;
 use super::elements::{CollectionStep, Elements};
@@ -134,11 +134,12 @@ impl Model for Collection {
 
     fn may_explain(&self, unanswered: &Access, op: &Access) -> bool {
         match (unanswered, op) {
-            // Additions and indeterminate removals are possible in every state, so no other operation
-            // has to explain them.
+            // Additions and indeterminate removals are legal in every state, so they never depend
+            // on another operation having taken effect.
             (_, Access::Put(_) | Access::Take(None)) => false,
             (Access::Put(element), Access::Take(Some(taken))) => taken == element,
-            // In a bag, a removal can only explain an empty result, not the removal of another element.
+            // In a bag, an indeterminate removal can account for an empty result, but has no effect
+            // on the removal of another element.
             (Access::Take(_), Access::Take(Some(taken))) => {
                 *self != Collection::Bag || taken.is_nil()
             }

@@ -1,5 +1,5 @@
-//! Applies `--consistency` and the other options to a model. If a model cannot honor an option, the
-//! verdict is unknown.
+//! Determines which options, including `--consistency`, a model supports. An unsupported option
+//! makes the verdict unknown.
 
 use super::{Checker, NamedModel, Options};
 use crate::check::txn::model_names;
@@ -52,7 +52,7 @@ pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<S
     ))
 }
 
-/// Returns whether `consistency` is eventual consistency and the model has a checker for it.
+/// Returns whether `consistency` is eventual consistency and the model supports it.
 pub(super) fn is_eventual(model: &NamedModel, consistency: &str) -> bool {
     matches!(model.name, "set" | "counter") && consistency == "eventual"
 }

@@ -38,7 +38,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(analysis)
 }
 
-/// Searches for an order of the operations on all counters that need not respect real time.
+/// Searches for a valid order of the operations on all counters. The order need not respect real
+/// time.
 pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> CheckResult {
     match Counter::new(&settings.initial) {
         Ok(model) => reorder::check(&model, objects, order),
@@ -84,7 +85,7 @@ fn delta(f: &str, value: &Value) -> Option<i128> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct CounterOp {
     delta: i128,
-    /// The sum that was returned.
+    /// The total that the operation returned, if any.
     sum: Option<i128>,
 }
 

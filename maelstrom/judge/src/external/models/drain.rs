@@ -14,8 +14,8 @@ use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// The maximum number of steps for which a search is attempted. Each search state holds a copy of
-/// the queue.
+/// The search is skipped if the history has more steps than this, because each search state holds a
+/// copy of the queue.
 const MAX_SEARCH_STEPS: usize = 60;
 
 /// Checks the order within each drain, given a history that is otherwise valid.
@@ -46,7 +46,7 @@ pub(super) fn check_order(
     }
 }
 
-/// Finds a drain that returned two elements in the opposite order to that in which they were enqueued.
+/// Finds a drain that returned two elements in the reverse of their enqueue order.
 fn reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
     let all = Elements::of(steps).ok()??.all;
     let elements: BTreeMap<&Value, _> = all.into_iter().map(|it| (it.value, it)).collect();
@@ -72,13 +72,14 @@ fn reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
     None
 }
 
-/// A collection that also counts the steps that each drain has taken.
+/// A collection model that also tracks the progress of each drain, so that a drain's removals
+/// happen in order.
 struct OrderedDrains(Collection);
 
 impl Model for OrderedDrains {
     type State = (Vec<Value>, BTreeMap<usize, usize>);
-    /// An access. A step of a drain also has the drain's invocation index and its own position in
-    /// the drain.
+    /// An addition or a removal. If the removal is part of a drain, the second element holds the
+    /// drain's invocation index and the removal's position within the drain.
     type Op = (Access, Option<(usize, usize)>);
 
     fn initial(&self) -> Self::State {

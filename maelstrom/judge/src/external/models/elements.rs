@@ -38,7 +38,7 @@ impl Element<'_> {
     }
 }
 
-/// Everything that happened to a collection.
+/// The elements of a collection, and the removals that returned no element.
 pub(super) struct Elements<'a> {
     pub all: Vec<Element<'a>>,
     /// The removals that found the collection empty.
@@ -52,7 +52,8 @@ impl<'a> Elements<'a> {
     ///
     /// # Errors
     ///
-    /// Returns a violation if an element was removed while it could not have been present.
+    /// Returns a violation if an element was removed at a time when it cannot have been in the
+    /// collection.
     pub(super) fn of(steps: &'a [CollectionStep<'a>]) -> Result<Option<Elements<'a>>, CheckResult> {
         let mut elements: BTreeMap<&Value, Element<'a>> = BTreeMap::new();
         for (access, put) in steps {
@@ -84,10 +85,10 @@ impl<'a> Elements<'a> {
         }))
     }
 
-    /// Assigns the indeterminate removals to elements that were never seen removed, earliest
+    /// Assigns the indeterminate removals to the elements that have no recorded removal, earliest
     /// deadline first. Returns whether all deadlines can be met.
     ///
-    /// `deadline` returns the time by which an element must be gone to avoid a violation.
+    /// `deadline` returns the time by which an element must be removed to avoid a violation.
     pub(super) fn account_for_missing(&mut self, deadline: impl Fn(&Element<'a>) -> usize) -> bool {
         if self.unknown.is_empty() {
             return true;
@@ -120,8 +121,8 @@ impl<'a> Elements<'a> {
         all_met
     }
 
-    /// Finds a removal that returned nothing although the collection was certainly nonempty for its
-    /// whole duration.
+    /// Finds a removal that returned nothing, although the collection was certainly nonempty
+    /// throughout the operation.
     pub(super) fn false_empty_result(&self, name: &str) -> Option<CheckResult> {
         let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
         let nonempty_periods =
@@ -137,7 +138,8 @@ impl<'a> Elements<'a> {
                 continue;
             };
             if *until > returned {
-                // Keep only the elements that stayed longer than all earlier elements.
+                // To shorten the proof, keep only the elements that were removed later than every
+                // element before them.
                 let mut until = 0;
                 let mut proof = group.clone();
                 proof.retain(|element| {
@@ -202,7 +204,8 @@ fn record_removal<'a>(
     Ok(())
 }
 
-/// Returns a violation, with the operation and the elements that prove it.
+/// Builds an invalid result. Its proof lists `operation` and the additions and removals of
+/// `elements`.
 pub(super) fn invalid<'a>(
     anomaly: &str,
     summary: String,

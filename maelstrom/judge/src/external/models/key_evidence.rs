@@ -1,9 +1,9 @@
 //! Looks for evidence that a field is not part of the key.
 //!
-//! A value *crosses* a field if a client read it, but only operations that differ from the read in that
-//! field, if any, wrote it. If the field were part of the key, such a history would be invalid under
-//! every consistency model. This test answers most [questions](super::questions) about keys in one pass,
-//! without a checker.
+//! The evidence is a *cross-key read*. Suppose that the field is part of the key. A cross-key read
+//! returns a value that was never written under the read's own key, which is invalid under every
+//! consistency model. This test takes one pass and needs no checker. It settles most of the
+//! questions about keys that module [`questions`](super::questions) raises.
 
 use foldhash::HashSet;
 
@@ -25,14 +25,14 @@ const MODELS_OF_WRITTEN_VALUES: [&str; 6] = [
     "stack",
 ];
 
-/// Returns the cell, or `None` for a list. Lists cannot be compared by cell, because equal lists may be
-/// in different cells.
+/// Returns the cell (a handle to a value), or `None` if the value is a list. Lists cannot be
+/// compared by cell, because equal lists may be in different cells.
 fn unless_list(cell: Cell, cells: &Cells) -> Option<Cell> {
     cells.as_seq(cell).is_none().then_some(cell)
 }
 
-/// Returns whether any value of an object crosses the field `name`, or `None` if that cannot be
-/// determined.
+/// Returns whether the object would have a cross-key read if the field `name` were part of the key.
+/// Returns `None` if that cannot be determined.
 pub(super) fn is_crossed_in_object(
     object: &Object<'_>,
     model: &str,
@@ -78,8 +78,9 @@ pub(super) fn is_crossed_in_object(
     Some(false)
 }
 
-/// Returns whether any value that a transaction read crosses the field `name`, given the first and
-/// last entry of each transaction. Returns `None` unless the steps are lists such as `[:r k v]`.
+/// Returns whether any transaction would have a cross-key read if the field `name` were part of the
+/// key. `operations` yields the invocation and the completion of each transaction. Returns `None`
+/// unless all micro-operations are lists such as `[:r k v]`.
 pub(super) fn is_crossed_in_transactions<'t>(
     transcript: &Transcript,
     operations: impl Iterator<Item = (&'t Entry, &'t Entry)>,

@@ -10,7 +10,7 @@ use super::{CheckObject, Settings};
 use crate::check::{Analysis, Finding, OnKey, Verdict};
 use crate::edn::Value;
 
-/// The minimum number of entries for which objects are checked in parallel.
+/// Objects are checked in parallel only if the history has at least this many entries.
 const PARALLEL_MIN_ENTRIES: usize = 20_000;
 
 /// The maximum number of checker threads. Additional threads would have little to do while the file is
@@ -89,7 +89,7 @@ fn check_all(
 struct Keyed {
     /// The key and analysis of each object, sorted by key.
     keys: Vec<(Value, KeyAnalysis)>,
-    /// Why some operations were not checked.
+    /// An explanation for the user, if some operations were not checked.
     unchecked: Option<String>,
 }
 
@@ -109,8 +109,8 @@ fn with_key(key: &Value, text: &str) -> String {
     }
 }
 
-/// Returns the results of one object. The register checker reports results by key, so they are
-/// unwrapped.
+/// Returns the results of one object as EDN. The register checker nests its results under the key,
+/// so this function removes that nesting.
 fn results(key: &Value, analysis: &KeyAnalysis) -> Value {
     let results = analysis.to_edn();
     let for_key = results

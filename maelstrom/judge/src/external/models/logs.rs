@@ -5,7 +5,8 @@ use super::{Options, unknown_operation};
 use crate::check::{Analysis, log};
 use crate::history::{History, Kind};
 
-/// Checks logs. A message that no poll returned counts as lost, which assumes that the last polls read everything.
+/// Checks a log history. A message that no poll returned counts as lost, on the assumption that the
+/// final polls read every log to its end.
 pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     let is_transactional = |f: &str| ["send", "poll", "txn"].contains(&f);
     let is_known = |f: &str| {

@@ -93,7 +93,8 @@ enum Checker {
     Objects(CheckObject, Option<CheckTogether>),
     /// Checks all operations together.
     Whole(CheckWhole),
-    /// Checks all transactions together. The string is the name of the write step.
+    /// Checks all transactions together. The string names the write micro-operation: `w` or
+    /// `append`.
     Transactions(&'static str, CheckWhole),
 }
 
@@ -108,14 +109,14 @@ pub enum Keys {
     None,
 }
 
-/// What a compare-and-set returns.
+/// The kind of value that a compare-and-set returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CasReturns {
     /// The previous value. The operation succeeded if this is the expected value.
     Found,
-    /// The resulting value. The operation failed if this is not the new value, and is otherwise
-    /// indeterminate.
+    /// The resulting value. If this differs from the requested new value, the operation failed.
+    /// Otherwise the operation is indeterminate.
     Left,
     /// A version or other data, which is returned only on success.
     Version,
@@ -138,12 +139,13 @@ pub struct Options<'a> {
     pub total: Option<i128>,
     /// Whether accounts of a bank may be overdrawn.
     pub overdrafts: bool,
-    /// Where the keys are recorded. `None` infers it from the history.
+    /// The location of the keys. If `None`, the location is inferred from the history.
     pub keys: Option<Keys>,
-    /// Whether increments return the sum rather than their argument. `None` infers it from the history.
+    /// Whether an increment returns the counter's total rather than its own argument. If `None`,
+    /// this is inferred from the history.
     pub increments_return_sums: Option<bool>,
-    /// What a compare-and-set returns, if it is neither a flag nor its argument. `None` infers it
-    /// from the history.
+    /// The kind of value that a compare-and-set returns, if the response is neither a flag nor an
+    /// echo of the argument. If `None`, the kind is inferred from the history.
     pub cas_returns: Option<CasReturns>,
     /// Whether a read may return the number 1 as the text `"1"`. If this is false, the behavior is
     /// inferred for JSON files.
@@ -155,8 +157,9 @@ pub struct Options<'a> {
     pub verdicts_only: bool,
     /// Called with the verdict on each key as soon as it is known, for models that have keys.
     pub on_key: Option<OnKey<'a>>,
-    /// Called when transactions show no anomaly and a long search for their order begins. A caller
-    /// that stops waiting after that can report [`NOT_RULED_OUT`].
+    /// Called when no anomaly has been found in a transactional history, just before a long search
+    /// for a commit order begins. A caller that times out after this point can report
+    /// [`NOT_RULED_OUT`].
     pub on_search: Option<&'a dyn Fn()>,
 }
 
@@ -188,7 +191,7 @@ impl NamedModel {
     /// Checks a history against this model.
     ///
     /// The verdict is unknown if the history is not well-formed, or contains an operation that the
-    /// model lacks. The explanation then names the first such operation.
+    /// model does not define. The explanation then names the first such operation.
     pub fn check(&self, history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
         if let Some(reason) = consistency::unsupported(self, options) {
             return Box::new(CheckResult::unknown(reason));
@@ -229,8 +232,8 @@ impl NamedModel {
             }
         }
         let questions = questions::of(self, transcript, options);
-        // Disable the progress callbacks if an open question could change the result. Otherwise the
-        // caller could report that result on a timeout.
+        // Disable the progress callbacks if the meaning of an unrecognized field could change the
+        // result. Otherwise the caller could report a premature result on a timeout.
         let open_questions = || questions.iter().filter(|it| it.impact != Impact::Remark);
         let options = &Options {
             on_key: options
@@ -246,8 +249,8 @@ impl NamedModel {
     }
 
     /// Returns the `eddy check` options that specify how a transcript is read, quoted for a shell.
-    /// They cover the transcript's dialect and everything that is inferred in addition to
-    /// `options`.
+    /// The result covers the transcript's dialect, and every setting that had to be inferred
+    /// because `options` does not specify it.
     pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
         let choices = self.choices(transcript, options).into_iter();
         choices.map(|choice| choice.option).collect()
@@ -333,7 +336,7 @@ impl NamedModel {
         };
         // Operations with an uninterpreted response were checked as indeterminate, so a violation
         // holds whatever the response means. The exception is a check of the final reads, whose
-        // result changes if some reads are left out.
+        // result can change if some reads are ignored.
         let needs_final_reads = self.name == "log"
             || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
         let analysis = match unresolved {
@@ -391,7 +394,7 @@ const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was che
                                  entries record when operations began and ended, name these fields with --field \
                                  start=NAME and --field end=NAME or duration=NAME";
 
-/// Returns the verdict for a history with an operation that the model lacks.
+/// Returns the verdict for a history with an operation that the model does not define.
 fn unknown_operation(index: usize, name: &str, model: &str, known_names: &[&str]) -> CheckResult {
     CheckResult::unknown(format!(
         "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, map it \

@@ -9,14 +9,16 @@ use crate::check::Analysis;
 use crate::check::object::{Answer, Call, Model, judge as search};
 use crate::edn::Value;
 
-/// The number of configurations that a search visits before it gives up. That takes a few seconds
-/// and, with small states, a few hundred megabytes.
+/// The number of configurations that a search visits before it gives up. Exhausting this budget
+/// takes a few seconds and, with small states, a few hundred megabytes.
 const BUDGET: usize = 2_000_000;
 
-/// The number of configurations per call. It applies if the resulting total exceeds [`BUDGET`].
+/// The budget per call for long histories. The search uses the larger of [`BUDGET`] and this value
+/// times the number of calls.
 const BUDGET_PER_CALL: usize = 10;
 
-/// The maximum length of the description of an object's states in an explanation, in characters.
+/// An explanation omits the object's possible states if their description is longer than this many
+/// characters.
 const MAX_STATES_LENGTH: usize = 200;
 
 /// A sequential model whose operations can be read from a history.
@@ -119,8 +121,8 @@ pub(super) fn check_steps<M: Sequential>(
             }
             if conflicting_calls.len() > 1 {
                 text += "\nThese operations contradict each other, whatever others did:";
-                // If there are too many, list the latest ones, which are closest to the operation
-                // that does not fit.
+                // If there are too many calls, list the latest ones, which are closest to the call
+                // that could not be linearized.
                 let omitted_count = conflicting_calls.len().saturating_sub(MAX_LISTED);
                 if omitted_count > 0 {
                     text += &format!("\n  … {omitted_count} that began earlier");

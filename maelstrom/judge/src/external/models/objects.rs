@@ -23,14 +23,15 @@ pub(super) struct Objects<'t> {
     /// The key and the calls of each object, in order of appearance. A file without keys has a
     /// single object.
     calls: Vec<(Cell, Vec<Call>)>,
-    /// The assumptions that were made, and how to override them.
+    /// Notes that tell the user about each assumption and how to override it.
     pub notes: Vec<String>,
-    /// The command-line options that correspond to the inferences. The list is complete only under
-    /// [`Options::strict`].
+    /// The command-line options that reproduce the inferred settings. The list is complete only
+    /// under [`Options::strict`].
     pub choices: Vec<Choice>,
-    /// A message about a response whose meaning is unknown, with the options that would define it.
+    /// A message that asks the user to define an unrecognized response, and suggests options for
+    /// doing so.
     pub unresolved: Option<String>,
-    /// Where the keys are.
+    /// The location of the keys.
     pub keys: Keys,
     /// The index of the first operation that lacks a key, in a file with keys.
     pub without_key: Option<usize>,
@@ -44,14 +45,14 @@ pub(super) struct Pairing {
     pub functions: &'static [Function],
     /// For each operation, the positions of its two entries and the index of its function.
     operations: Vec<([u32; 2], u8)>,
-    /// The options that map the names in the file to functions.
+    /// The `--operation` options that map the file's operation names to the model's functions.
     choices: Vec<Choice>,
 }
 
 /// An invocation and its completion, as recorded in the file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pair<'t> {
-    /// The index of its function in the model's list.
+    /// The index of the function in the model's list of functions.
     pub function: usize,
     pub role: Role,
     /// The positions of the invocation and the completion. They are equal if there is no completion.
@@ -187,7 +188,8 @@ impl<'t> Objects<'t> {
             survey: &survey,
         };
         let (mut calls, mut without_key) = (Vec::new(), None);
-        // The objects with a composite key, of which one part is in a field and the other in the value.
+        // The objects with a composite key. One part of such a key is in a field, and the other
+        // part is in the value.
         let mut composite_keys = Vec::new();
         let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
         for pair in pairing.pairs(&transcript) {
@@ -298,7 +300,8 @@ impl Object<'_> {
         self.history_with(|value| value)
     }
 
-    /// Returns all operations on the object in canonical form, with each value mapped by `value`.
+    /// Returns all operations on the object in canonical form, with each value mapped by
+    /// `map_value`.
     pub fn history_with(&self, value: impl Fn(Value) -> Value) -> History {
         let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
         let mut entries = Vec::with_capacity(2 * self.calls.len());
@@ -327,7 +330,7 @@ impl Object<'_> {
     }
 }
 
-/// Returns the index of the model's function that an entry calls.
+/// Looks up an entry's function in the model, and returns the function's index.
 fn function_of(
     entry: &Entry,
     transcript: &Transcript,

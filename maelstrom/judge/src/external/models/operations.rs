@@ -1,21 +1,23 @@
-//! Describes the functions of a model, and the operations of a history that call them.
+//! Defines the functions of a model, such as `read` and `write`, and the calls to those functions
+//! in a history.
 
 use crate::edn::{Value, plain};
 use crate::history::Process;
 
-/// An operation of a model.
+/// A function of a model, such as `read` or `enqueue`.
 #[derive(Clone, Copy, Debug)]
 pub struct Function {
     /// The canonical name, which the checkers use.
     pub name: &'static str,
     /// How its argument and response are interpreted.
     pub role: Role,
-    /// Other common names, in lowercase without hyphens, separated by spaces.
+    /// A space-separated list of aliases, in lowercase and without hyphens.
     pub alternative_names: &'static str,
 }
 
 impl Function {
-    /// Returns whether the function removes an element from a collection, which may be empty.
+    /// Returns whether the function removes an element from a collection. Such a function may find
+    /// the collection empty.
     pub fn is_removal(&self) -> bool {
         matches!(self.name, "dequeue" | "pop")
     }
@@ -30,10 +32,10 @@ pub enum Role {
     Update,
     /// Compare-and-set: from one value to another.
     Cas,
-    /// An acquisition or release of a lock. It is like `Update`, but has no argument except perhaps
-    /// a name.
+    /// An acquisition or release of a lock. This is like `Update`, but the only possible argument
+    /// is the lock's name.
     Lock,
-    /// An increment. The argument is the delta, and the response may be the sum.
+    /// An increment. The argument is the delta, and the response may be the counter's total.
     Increment,
 }
 
@@ -52,7 +54,7 @@ pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
 /// An operation that took effect, or may have.
 #[derive(Clone, Debug)]
 pub(super) struct Attempt {
-    /// The canonical name of its function.
+    /// The canonical name of the function.
     pub f: &'static str,
     pub role: Role,
     pub process: Process,
@@ -60,10 +62,9 @@ pub(super) struct Attempt {
     pub argument: Value,
     /// The result, or `None` if the operation is indeterminate.
     pub result: Option<Value>,
-    /// The index of its invocation.
+    /// The history index of the invocation.
     pub invoked: usize,
-    /// The index of its completion, by which it had taken effect. `usize::MAX` if the operation is
-    /// indeterminate.
+    /// The history index of the completion, or `usize::MAX` if the operation is indeterminate.
     pub returned: usize,
 }
 

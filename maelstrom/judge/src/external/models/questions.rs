@@ -1,9 +1,9 @@
-//! The last step of inference: examines fields with unknown names whose values look like keys,
-//! outcomes or values.
+//! The last step of inference: finds unrecognized fields that seem to hold keys, outcomes or
+//! values.
 //!
-//! No meaning is inferred for such a field. It becomes a question, which
-//! [`ambiguity`](super::ambiguity) shows to the user if the verdict depends on it. No checker runs
-//! here.
+//! No meaning is assumed for such a field. Instead, the field raises a `Question`, which module
+//! [`ambiguity`](super::ambiguity) shows to the user if the verdict depends on the answer. This
+//! module runs no checker.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +17,8 @@ use crate::edn::Cell;
 use crate::external::reader::{AnswerKind, Entry, Field, Transcript, option};
 use crate::history::Kind;
 
-/// The maximum size of a history in which every operation may plausibly have its own object. It
-/// also limits the number of distinct words in a status field.
+/// A history with at most this many operations could plausibly use a different object for each
+/// operation. This is also the maximum number of distinct words in a status field.
 const SMALL_COUNT_MAX: usize = 8;
 
 /// A meaning that a field may have.
@@ -66,7 +66,7 @@ pub(super) struct Question {
     pub impact: Impact,
     /// The options that give the field this meaning.
     pub options: String,
-    /// Where the keys are if the field has this meaning.
+    /// The location of the keys if the field has this meaning.
     pub keys: Option<Keys>,
     /// Whether the history is certainly invalid if the field has this meaning.
     pub implies_invalid: bool,
@@ -113,7 +113,7 @@ struct Column<'t> {
 }
 
 impl<'t> Column<'t> {
-    /// Returns the meaning that the field may have, and the verdicts that this may change.
+    /// Returns the field's possible meaning, and the verdicts that this meaning could change.
     fn meaning(&self, options: &Options<'_>) -> Option<(Meaning, Impact)> {
         let is_flag =
             |completion| matches!(self.of(completion), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
@@ -124,7 +124,8 @@ impl<'t> Column<'t> {
             let may_be_key = is_everywhere && options.keys != Some(Keys::None);
             Some((KEYS, may_be_key.then(|| self.impact_as_key())??))
         };
-        // Jepsen's histories record the outcome in `:type`, so another outcome field only deserves a remark.
+        // Jepsen's histories record the outcome in `:type`, so a second outcome field produces only
+        // a remark.
         let outcome_impact = |impact| {
             if self.transcript.is_jepsen_format() {
                 Impact::Remark
@@ -166,8 +167,8 @@ impl<'t> Column<'t> {
         }
     }
 
-    /// Returns the question that the field raises. `objects` returns the history's objects with the
-    /// field ignored.
+    /// Returns the question that the field raises. The closure `objects` groups the history by
+    /// object, ignoring this field.
     fn question(
         &self,
         options: &Options<'_>,
@@ -218,8 +219,9 @@ impl<'t> Column<'t> {
         Some(question)
     }
 
-    /// Returns whether the field is false for some update and for no read. A flag that rejects reads is
-    /// not considered, because nearly any history is valid without its reads.
+    /// Returns whether the field is false for some update and for no read. A flag that would mark
+    /// reads as failed is not considered, because nearly any history becomes valid once its reads
+    /// are dropped.
     fn may_mark_rejections(&self) -> bool {
         let rejected_operations = || {
             self.returned_operations()
@@ -240,8 +242,8 @@ impl<'t> Column<'t> {
             && entries.all(|entry| entry.value.is_nothing())
     }
 
-    /// Returns whether the field appears only in completions that have no other response, including
-    /// at least one read.
+    /// Returns whether the field may hold the responses. For that, the field must appear in at
+    /// least one read, and only in completions that have no other response.
     fn may_hold_responses(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
@@ -306,9 +308,9 @@ impl<'t> Column<'t> {
         is_ascending && steps > 1
     }
 
-    /// Returns the verdicts that could change if the field is a key, or `None` if it does not look like
-    /// one. A field looks like a key if its values vary and repeat, or if they are names and the history
-    /// is short. Names that never repeat are more likely to be request IDs.
+    /// Returns the verdicts that could change if the field is a key, or `None` if the field does
+    /// not look like a key. A field looks like a key if its values vary and repeat, or if they are
+    /// names and the history is short. Names that never repeat are more likely to be request IDs.
     fn impact_as_key(&self) -> Option<Impact> {
         let values = || self.operations().map(|(invocation, _)| self.of(invocation));
         let is_same_in_completion = |(invocation, completion): (&Entry, &Entry)| {
@@ -328,8 +330,8 @@ impl<'t> Column<'t> {
         if !varies || !self.has_repeated_values() {
             return (varies && are_few_names()).then_some(Impact::Remark);
         }
-        // Transactions have their own keys, and increasing numbers are usually sequence numbers.
-        // Such a field is suspected only if it would explain a violation.
+        // Transactions have their own keys, and increasing numbers are usually sequence numbers. In
+        // both cases, ask about the field only if the history is invalid.
         let is_unlikely =
             matches!(self.model.checker, Checker::Transactions(..)) || self.is_sequence_number();
         Some(if is_unlikely {

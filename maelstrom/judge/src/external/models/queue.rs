@@ -4,8 +4,8 @@
 use super::check_result::CheckResult;
 use super::elements::{Element, invalid};
 
-/// Returns a function that gives the deadline for removing an element: the earliest time at which
-/// an element that was added later is gone.
+/// Returns a function that computes an element's removal deadline. The deadline is the earliest
+/// time by which some later-enqueued element has been dequeued.
 pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
     let moments = elements
         .iter()
@@ -23,7 +23,7 @@ pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>
     }
 }
 
-/// Finds two elements that were removed in the opposite order to that in which they were added.
+/// Finds two elements that were dequeued in the reverse of their enqueue order.
 pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
     let (mut by_end, mut by_start): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
     by_end.sort_by_key(Element::present_from);

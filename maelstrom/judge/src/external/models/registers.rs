@@ -57,7 +57,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(WithRemarks(vec![note], Box::new(analysis)))
 }
 
-/// Searches for an order of the operations on all registers that need not respect real time.
+/// Searches for a valid order of the operations on all registers. The order need not respect real
+/// time.
 pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> CheckResult {
     let register = Register {
         initial: settings.initial.clone(),
@@ -97,8 +98,9 @@ fn first_unwritten(history: &History) -> Option<Value> {
     None
 }
 
-/// Returns whether a register is certainly linearizable. This fast path works on cells, without
-/// building a history or values, and settles most registers of a long history.
+/// Returns `true` if the register is certainly linearizable, and `false` if the full check is
+/// needed. This fast path works directly on the transcript's compact values (cells), without
+/// building a `History`. It decides most registers in a long history.
 fn is_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let cells = &object.objects.transcript.cells;
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);

@@ -1,8 +1,9 @@
-//! Searches for an order of the operations on all objects that need not respect real time.
+//! Searches for a valid order of the operations on all objects. Unlike a linearization, the order
+//! need not respect real time.
 //!
 //! Sequential consistency is not a local property: each object can have a valid order while the
 //! whole history has none. The search is depth first, and tries operations in completion order. It
-//! visits each combination of placed operations and states once.
+//! visits each combination of already ordered operations and object states only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, Hash};
@@ -20,10 +21,11 @@ use crate::check::Verdict;
 /// and a few hundred megabytes.
 const BUDGET: usize = 10_000_000;
 
-/// The additional budget per step, which lets the search finish a long history without conflicts.
+/// The additional budget per step. It ensures that a long, conflict-free history can be searched to
+/// the end.
 const BUDGET_PER_STEP: usize = 20;
 
-/// What an order of operations must respect.
+/// The constraint on the order of operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
     /// The order of each process: sequential consistency.
@@ -32,7 +34,7 @@ pub(super) enum Order {
     Any,
 }
 
-/// One atomic step of an operation. Only a drain has several.
+/// One atomic step of an operation. Only a queue's `drain` operation has several steps.
 struct Step<'a, Op> {
     object: usize,
     op: Op,
@@ -78,14 +80,14 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
     Search::new(model, &steps, order).run(objects, &mut remaining_budget)
 }
 
-/// A step that can come next, with the index of the resulting state.
+/// A candidate for the next step in the order, with the index of the resulting state.
 #[derive(Clone, Copy)]
 struct Move {
     step: usize,
     state: usize,
 }
 
-/// A step in the current order.
+/// A step that has been placed, that is, appended to the current order.
 struct PlacedStep {
     step: usize,
     /// The index of its object's state before the step.
@@ -116,8 +118,8 @@ struct Search<'a, M: Sequential> {
     visited: HashSet<u128>,
 }
 
-/// The furthest point that the search reached: no step could be placed, and the fewest acknowledged
-/// steps were missing.
+/// A point at which no further step could be placed. The search reports the dead end with the
+/// fewest unplaced acknowledged steps.
 struct DeadEnd {
     unplaced_count: usize,
     /// The steps that were ready, each with the index of its object's state.
@@ -200,8 +202,8 @@ impl<'a, M: Sequential> Search<'a, M> {
 
     /// Returns the moves that can come next, with the most likely move last.
     fn moves(&mut self, budget: &mut usize) -> Vec<Move> {
-        // A read that matches the state changes nothing and only unblocks other steps, so no
-        // alternative needs to be tried.
+        // A read that matches the current state has no effect, and placing it can only unblock
+        // other steps. Place such a read immediately, without trying alternatives.
         let (reads, updates): (Vec<usize>, Vec<usize>) = (self.ready.iter().rev())
             .map(|(_, step)| *step)
             .partition(|step| self.model.is_read(&self.steps[*step].op));
@@ -243,7 +245,7 @@ impl<'a, M: Sequential> Search<'a, M> {
         self.unplaced_count += usize::from(self.steps[placed.step].attempt.result.is_some());
     }
 
-    /// Places a step or undoes it, and sets the state of its object.
+    /// Switches a step between placed and unplaced, and sets the state of the step's object.
     fn toggle(&mut self, step: usize, state: usize) {
         for &step in self.successors[step].iter().chain([&step]) {
             let entry = (self.steps[step].attempt.returned, step);

@@ -1,8 +1,8 @@
 //! Interprets responses that are not plain values.
 //!
 //! A read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and an update may return
-//! `"OK"` or `"busy"`. Any of these could also be a stored value. A response counts as a value if a
-//! client wrote it.
+//! `"OK"` or `"busy"`. Any of these could also be a stored value. A response is treated as a stored
+//! value if some client wrote that same value.
 
 use std::borrow::Cow;
 
@@ -26,21 +26,21 @@ use crate::history::Kind;
 pub(super) struct Replies {
     /// The responses to each function that updates an object.
     pub answers: Vec<Answers>,
-    /// Maps query responses that are not plain values to the value that they represent, or to
-    /// `None` if it is unknown.
+    /// Maps each query response that is not a plain value to the value that it represents. The
+    /// entry is `None` if that value is unknown.
     results: HashMap<Cell, Option<Cell>>,
     /// Whether the file explicitly marks reads that found nothing. Otherwise `nil` may mean that
     /// the client did not record a result.
     pub marks_not_found: bool,
-    /// What a compare-and-set returns, if it returns data of a known kind.
+    /// The kind of data that a compare-and-set returns, if known.
     pub cas_returns: Option<CasReturns>,
-    /// Whether a compare-and-set that returned `nil` found an empty register.
+    /// Whether a `nil` response to a compare-and-set means that the register was empty.
     pub cas_may_return_nil: bool,
-    /// The command-line options that correspond to the inferences. The list is complete only under
-    /// [`Options::strict`].
+    /// The command-line options that reproduce the inferred settings. The list is complete only
+    /// under [`Options::strict`].
     pub choices: Vec<Choice>,
-    /// A message about the first response whose meaning is unknown, with the options that would
-    /// define it.
+    /// A message that asks the user to define the first unrecognized response, and suggests options
+    /// for doing so.
     pub unresolved: Option<String>,
 }
 
@@ -58,7 +58,7 @@ struct WrittenValues {
 
 /// The meaning of a response to a query.
 enum Reply {
-    /// A value, in a different form from the one that was written.
+    /// A value that was returned in a different form than it was written in, such as `"5"` for `5`.
     Value(Value),
     /// There is no value.
     Nothing,
@@ -181,8 +181,8 @@ impl Replies {
         replies
     }
 
-    /// Returns a note about the first response to an update that contains data, such as the old
-    /// value of an append. No model checks such data.
+    /// Returns a note if the response to some update contains data, such as the value before an
+    /// append. No model checks such data.
     fn unchecked_data_note(
         &self,
         splitter: &OperationSplitter<'_>,
@@ -216,9 +216,10 @@ impl Replies {
 
     /// Infers whether a compare-and-set returns the previous or the resulting value.
     ///
-    /// Every response with data must be a value that was written. If some response equals its
-    /// operation's expected value, the store returns the previous value. Otherwise, if some response
-    /// equals the new value, the store returns the resulting value.
+    /// The inference applies only if every returned value was written by some client. If some
+    /// response equals its operation's expected value, the store is assumed to return the previous
+    /// value. Otherwise, if some response equals the new value, the store is assumed to return the
+    /// resulting value.
     fn infer_cas(
         &mut self,
         splitter: &OperationSplitter<'_>,
@@ -347,7 +348,8 @@ impl Replies {
         }
     }
 
-    /// Returns the value that a query response represents, or `None` if it carries no value.
+    /// Returns the value that a query response represents, or `None` if the response carries no
+    /// value.
     pub fn result(&self, answer: Cell) -> Option<Cell> {
         match self.results.is_empty() {
             true => Some(answer),
@@ -393,7 +395,8 @@ impl WrittenValues {
         written
     }
 
-    /// Interprets a response that no client wrote. Returns `None` if it is a plain value anyway.
+    /// Interprets a response that matches no written value. Returns `None` if the response should
+    /// still be treated as a plain value.
     fn reply(
         &self,
         answer: &Value,
@@ -402,8 +405,8 @@ impl WrittenValues {
         transcript: &Transcript,
     ) -> Option<Reply> {
         let answer_kind = declared_kind.or_else(|| match answer {
-            // Treat these values as "empty" only for removals from a collection. For a register, they
-            // can be the initial value.
+            // Treat `false`, 0, -1, `""` and `[]` as "empty" only for removals from a collection.
+            // For a register, any of them can be the initial value.
             Value::Bool(false) => is_removal.then_some(AnswerKind::Empty),
             Value::Int(n) => (is_removal && matches!(n.get(), -1 | 0)).then_some(AnswerKind::Empty),
             Value::Str(text) if text.is_empty() => is_removal.then_some(AnswerKind::Empty),
@@ -442,7 +445,7 @@ impl WrittenValues {
         }
     }
 
-    /// Parses strings as numbers if no client wrote a string. Stores such as Redis return
+    /// Parses strings as numbers if no client wrote a string. Data stores such as Redis return
     /// everything as a string.
     fn parse_numeric_strings(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
         let number = |text: &Value| Value::integer(text.as_str()?);

@@ -8,7 +8,7 @@ use super::set::elements;
 use crate::check::object::Model;
 use crate::edn::Value;
 
-/// A lock. The state is whether the lock is held.
+/// A lock. The state is `true` while the lock is held.
 pub(super) struct Mutex;
 
 impl Model for Mutex {

@@ -2,9 +2,10 @@
 //!
 //! The reads of such a set have only one possible order: by size, with each read containing the
 //! previous one. An element was added after the last read without it, and before the first read
-//! with it. This assigns every operation to a layer. The history is linearizable if and only if no
-//! operation ended before an operation of a lower layer began. The check therefore costs about as
-//! much as sorting the reads.
+//! with it. These constraints sort all operations into a sequence of *layers*: groups of additions
+//! alternate with groups of equal reads. The history is linearizable if and only if no operation
+//! ended before an operation of a lower layer began. The check therefore costs about as much as
+//! sorting the reads.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +34,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(set_full::check(&history, "add"))
 }
 
-/// Finds a read of an element that no client had begun to add.
+/// Finds a read that returned an element before any client had begun to add that element.
 fn unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
     let mut added: BTreeMap<&Value, usize> = BTreeMap::new();
     for add in attempts.iter().filter(|attempt| attempt.f == "add") {
@@ -129,7 +130,8 @@ pub(super) fn elements(shown: &Value) -> Option<Vec<&Value>> {
 struct LayeredOperation<'h> {
     layer: usize,
     attempt: &'h Attempt,
-    /// Whether this is a repeated addition of an element, which need not precede the higher layers.
+    /// Whether the element had already been added. A repeated addition need not precede the higher
+    /// layers.
     is_repeated: bool,
 }
 
@@ -164,7 +166,8 @@ fn layers<'h>(
         }));
     }
     for (adds, read_layer) in adds.iter().zip(first_read_layer) {
-        // Skip an indeterminate addition that no read shows, because it may not have taken effect.
+        // Skip an indeterminate addition if no read returned its element, because the addition may
+        // not have taken effect.
         let took_effect = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
         placed.extend(adds.iter().filter(took_effect).enumerate().map(|(i, add)| {
             LayeredOperation {

@@ -1,10 +1,10 @@
 //! Finds violations in a stack onto which each element is pushed only once.
 //!
-//! An element does not constrain the others if it can be pushed first and popped last, or popped
-//! right after it is pushed. Such elements are discarded one by one. Wherever the stack may have
-//! been empty, the history splits into two independent parts. The history is linearizable if and
-//! only if no element remains in the end. This follows Lee and Mathur, "Efficient
-//! Decrease-and-Conquer Linearizability Monitoring", 2025.
+//! An element does not constrain the others if it can be ordered as the first push and the last
+//! pop, or if its pop can directly follow its push. Such elements are discarded one by one.
+//! Wherever the stack may have been empty, the history splits into two independent parts. The
+//! history is linearizable if and only if no element remains in the end. This follows Lee and
+//! Mathur, "Efficient Decrease-and-Conquer Linearizability Monitoring", 2025.
 
 use super::check_result::CheckResult;
 use super::elements::{Element, invalid, split_where_empty};
@@ -13,8 +13,8 @@ use crate::check::object::minimize;
 /// Counterexamples with more elements than this are not minimized.
 const MINIMIZE_MAX: usize = 500;
 
-/// Returns the deadline for popping an element: the earliest time at which an element that was
-/// certainly below it is gone.
+/// Returns the deadline for popping `element`. The deadline is the earliest time by which some
+/// element below it has certainly been popped.
 pub(super) fn pop_deadline(element: &Element<'_>, all: &[Element<'_>]) -> usize {
     let is_below = |other: &&Element<'_>| {
         other.present_from() < element.put.invoked && other.present_until() > element.present_from()
@@ -68,7 +68,8 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
     let by_push_end = order_by(&|element| element.present_from());
     let mut by_pop = order_by(&|element| element.present_until());
     by_pop.reverse();
-    // In each of the three orders, the elements before this position have been discarded.
+    // For each of the three sorted lists, the position of the first element that has not been
+    // discarded.
     let mut starts = [0; 3];
     loop {
         for (start, order) in starts

@@ -1,8 +1,9 @@
-//! Converts transactions to the canonical form that their checkers read: `txn` operations with the
-//! steps `[:r k v]` and either `[:w k v]` or `[:append k v]`.
+//! Converts transactions to the canonical form that the checkers expect: `txn` operations with the
+//! steps (micro-operations) `[:r k v]` and either `[:w k v]` or `[:append k v]`.
 //!
-//! Other tools spell out the step names, name the operation after its steps, record single-step
-//! operations, or omit steps from the response.
+//! Other tools deviate from this form in several ways. They may use longer step names such as
+//! `read`, give the operation a name other than `txn`, record each step as its own operation, or
+//! omit steps from the response.
 
 use std::collections::BTreeSet;
 
@@ -19,8 +20,8 @@ type ClassifyAnswer<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
 #[derive(Clone, Copy)]
 struct KeyField<'a> {
     value: &'a Value,
-    /// Whether the user declared the field as a key. If so, it also qualifies the key of each
-    /// listed step.
+    /// Whether the user declared the field as a key. If so, the field's value is also combined with
+    /// the key of each step.
     is_given: bool,
 }
 
@@ -35,7 +36,7 @@ impl<'a> KeyField<'a> {
         })
     }
 
-    /// Returns a step whose key is the pair of this field and its own key.
+    /// Returns a copy of `step` with the composite key `[field_value step_key]`.
     fn qualify(self, step: &Value) -> Value {
         let mut parts = parts(step).to_vec();
         parts[1] = Value::vector([self.value.clone(), parts[1].clone()]);
@@ -43,8 +44,8 @@ impl<'a> KeyField<'a> {
     }
 }
 
-/// Converts a history to canonical form and checks it. `write` is the name of the write step, and
-/// `transcript` classifies the responses.
+/// Converts a history to canonical form and checks it. `write_name` is the name of the write step,
+/// and `transcript` classifies the responses.
 pub(super) fn check(
     history: &History,
     write: &str,
@@ -127,7 +128,8 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
     names.into_iter().filter_map(choice).chain(words).collect()
 }
 
-/// Returns the outcome of a completed transaction, and its steps with the values that they read.
+/// Returns the outcome of a completed transaction, and its steps with the results of the reads
+/// filled in.
 fn transaction(
     invocation: &Operation,
     completion: &Operation,
@@ -220,7 +222,8 @@ fn parts(step: &Value) -> &[Value] {
     step.as_seq().expect("a step is a vector")
 }
 
-/// Returns the steps that an operation lists, or the operation itself as a single step.
+/// Returns the steps in an operation's value. An operation such as a plain `read` is itself
+/// returned as a single step.
 fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Option<Vec<Value>> {
     let value = &operation.value;
     let name = step_name(&operation.f, write);

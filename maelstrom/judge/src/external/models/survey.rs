@@ -1,8 +1,8 @@
 //! Scans a history file to infer the location of keys and the return value of increment operations.
 //!
 //! A single operation is often ambiguous: `[1 2]` can be a key and a value, or just a value. The
-//! whole file rarely is. If reads are invoked with `nil`, there is one object, and if they are
-//! invoked with `[1 nil]`, there are several.
+//! file as a whole is rarely ambiguous. If reads are invoked with `nil`, there is one object, and
+//! if they are invoked with `[1 nil]`, there are several.
 
 use super::objects::{Pair, Pairing};
 use super::operations::{Function, Role};
@@ -26,12 +26,12 @@ pub(super) struct Survey {
     pub is_plain: bool,
 }
 
-/// The sum that an increment returns.
+/// The counter value that an increment returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sum {
-    /// The sum after the increment, like Redis's `INCR`.
+    /// The total after the increment, like Redis's `INCR`.
     After,
-    /// The sum before the increment, like fetch-and-add.
+    /// The total before the increment, like fetch-and-add.
     Before,
 }
 
@@ -50,10 +50,10 @@ enum Form {
     Other,
 }
 
-/// How many values have each form.
+/// The number of values of each shape.
 type Forms = [usize; 6];
 
-/// The forms that a key-value pair can have.
+/// The shapes that a key-value pair can have.
 const KEYED: [Form; 3] = [Form::Pair, Form::Nested, Form::Triple];
 
 impl Form {
@@ -72,7 +72,7 @@ impl Form {
     }
 }
 
-/// The forms of the arguments and responses of one function.
+/// The shapes of the arguments and responses of one function.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FunctionStats {
     arguments: Forms,
@@ -91,8 +91,8 @@ impl FunctionStats {
 }
 
 impl Survey {
-    /// Surveys all operations of a file, and adds its assumptions to `notes`. `keys` is the
-    /// location of the keys, if it is already known.
+    /// Infers the conventions from all operations of a file, and appends any assumptions to
+    /// `notes`. `keys` is the location of the keys, if already known.
     pub fn of(
         transcript: &Transcript,
         pairing: &Pairing,
@@ -148,8 +148,8 @@ impl Survey {
         }
     }
 
-    /// Returns the command-line flags that reproduce the inferred conventions. `is_unusual` is true if the keys differ
-    /// from Jepsen's format.
+    /// Returns the command-line flags that reproduce the inferred conventions.
+    /// `has_nonstandard_keys` is true if the file does not record keys the way Jepsen does.
     pub fn choices(
         &self,
         transcript: &Transcript,
@@ -210,8 +210,8 @@ impl Survey {
     }
 }
 
-/// Returns whether every operation has a field such as `name` or `topic`, and its values are not
-/// all equal.
+/// Returns whether every operation has a field such as `name` or `topic`, and that field has at
+/// least two distinct values.
 fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<String>) -> bool {
     let pairs = || pairing.pairs(transcript);
     let labels = || pairs().map(|pair| pair.field(Field::Label, transcript));
@@ -269,7 +269,8 @@ fn keys_in_values(
         {
             return Keys::None;
         }
-        // An entry that holds both an invocation and its completion has no separate argument that would settle this.
+        // A query's argument would resolve the ambiguity, but it is not recorded if one entry holds
+        // both the invocation and the completion.
         let are_single_entries = stats
             .iter()
             .map(|stats| stats.single_entry_count)
@@ -311,7 +312,7 @@ fn keys_in_values(
 const ASSUMED_SUMS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only \
                                  acknowledge it, use --increments-return argument";
 
-/// Infers whether increments return the sum.
+/// Infers whether an increment returns the counter's old total, its new total, or neither.
 fn returned_sum(
     transcript: &Transcript,
     pairing: &Pairing,
@@ -333,13 +334,13 @@ fn returned_sum(
     let mut answer_count = 0;
     // Whether any response differs from its argument, and whether any is less than the amount added.
     let (mut has_distinct_answer, mut has_answer_below_delta) = (false, false);
-    // Whether the sum may have been below zero.
+    // If anything is subtracted, the total may drop below its initial value.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
         let is_negative = number(pair.invocation.value).is_some_and(i64::is_negative);
         function.role == Role::Increment && is_negative != (function.name == "subtract")
     });
-    // Whether the function has a name such as `incr`, which usually returns the sum.
+    // Whether the function has a name such as `incr`, which usually returns the total.
     let mut has_incr_like_name = false;
     let (mut least_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
@@ -388,8 +389,8 @@ fn returned_sum(
             notes.extend((least_answer == largest_answer).then(|| ASSUMED_SUMS_NOTE.to_owned()));
             true
         }
-        // Jepsen's clients echo the argument. Such echoes are recognized by a read that exceeds every
-        // increment's response.
+        // Jepsen's clients echo the argument. If some read returns more than every increment did,
+        // the increments' responses must be such echoes.
         None => {
             let is_sum = has_incr_like_name && largest_read <= largest_answer;
             notes.extend((is_sum && answer_count > 1).then(|| ASSUMED_SUMS_NOTE.to_owned()));

@@ -1,7 +1,8 @@
 //! Checks transactions over lists and registers against consistency models.
 //!
-//! The search for a commit order decides the verdict. Elle's method names the anomaly where it can,
-//! and finds cycles in histories that are too hard for the search.
+//! The search for a commit order decides the verdict. Elle's method, which looks for dependency
+//! cycles, is used to name the anomaly where possible. It also finds anomalies in histories that
+//! are too hard for the search.
 
 use super::Options;
 use super::check_result::{CheckResult, WithRemarks};
@@ -11,8 +12,8 @@ use crate::edn::Value;
 use crate::external::exact::{Decision, Level, Search};
 use crate::history::{History, Kind};
 
-/// The default consistency model, which behaves like a single node that executes one transaction at
-/// a time.
+/// The default consistency model, under which the database must behave like a single node that
+/// executes one transaction at a time.
 const DEFAULT: &str = "strict-serializable";
 
 /// The number of search steps per history entry before Elle's method runs. A valid history from a
@@ -23,8 +24,7 @@ const QUICK_STEPS: usize = 200;
 /// 200 MB.
 const EXTRA_STEPS: usize = 100_000_000;
 
-/// The remark that is added if the search had to stop before it found either an anomaly or a valid
-/// order.
+/// The remark for a search that was stopped before it found either an anomaly or a valid order.
 pub const NOT_RULED_OUT: &str = "no anomaly was found, but none was ruled out: the search for an order stopped before it finished";
 
 pub(super) fn list_append(history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
@@ -93,15 +93,15 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// Decides one level, or returns the anomalies that Elle's method finds.
+    /// Checks one consistency model. Returns `Err` if Elle's method finds anomalies.
     fn decide(
         &mut self,
         level: Level,
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
         let quick_steps = QUICK_STEPS * self.history.len();
-        // Try the stronger model only for registers. Lists reveal the order of their writes, so their
-        // search is already fast.
+        // A stronger model can be cheaper to check, and implies the requested one. Try it only for
+        // registers. Lists reveal the order of their writes, so their search is already fast.
         let easier_stronger_level = level
             .easier_stronger_level()
             .filter(|_| self.data == DataType::Register);
@@ -155,7 +155,7 @@ impl Checker<'_> {
     }
 }
 
-/// The analysis of a valid history, with the same results that Maelstrom prints.
+/// The analysis of a valid history, in the same format as Maelstrom's results.
 #[derive(Debug)]
 struct Valid(DataType);
 

@@ -1,9 +1,9 @@
 //! Checks objects against consistency models that are weaker than linearizability.
 //!
-//! Sequential consistency and serializability are defined for every object, and
+//! Sequential consistency and serializability are defined for every object, and module
 //! [`reorder`](super::reorder) searches for a valid order. The other models are defined in terms of
 //! reads and writes. They apply directly only to registers, whose operations are checked as
-//! single-step transactions. For other objects, such a model holds if a stronger model does.
+//! single-step transactions. For other objects, such a model holds if a stronger model holds.
 
 use std::cell::OnceCell;
 
@@ -20,14 +20,14 @@ use crate::edn::Value;
 use crate::external::exact::Level;
 use crate::history::{History, Kind, Operation};
 
-/// The anomalies of collections that no order of the operations can explain.
+/// The collection anomalies that remain however the operations are ordered.
 const ORDER_INDEPENDENT_ANOMALIES: [&str; 3] = [
     "unexpected-element",
     "duplicate-element",
     "incomparable-reads",
 ];
 
-/// A check of objects for which only consistency models weaker than linearizability were requested.
+/// The state of a check in which all requested consistency models are weaker than linearizability.
 pub(super) struct WeakerModelCheck<'a> {
     pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
@@ -50,7 +50,8 @@ impl WeakerModelCheck<'_> {
             .expect("some model was checked")
     }
 
-    /// Checks one consistency model. Returns `None` if it holds because the objects are linearizable.
+    /// Checks one consistency model. Returns `None` if the objects are linearizable, which implies
+    /// that the model holds.
     fn check_one(&self, name: &str) -> Option<Box<dyn Analysis>> {
         if is_eventual(self.model, name) {
             let settings = Settings {
@@ -90,7 +91,7 @@ impl WeakerModelCheck<'_> {
         &**self.linearizable.get_or_init(check)
     }
 
-    /// Decides a model for objects that were not found to be linearizable.
+    /// Checks one consistency model for objects that were not found to be linearizable.
     fn search_for(&self, name: &str) -> Box<dyn Analysis> {
         let Some(level) = Level::named(name).filter(|_| self.objects.without_key.is_none()) else {
             return self.undecided(name, "this model has no checker for it");

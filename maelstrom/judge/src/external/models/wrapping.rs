@@ -1,6 +1,6 @@
 //! Unwraps arguments such as `{"key": "x", "value": 5}`, `{"x": 5}`, or the argument list `[5]`.
 //!
-//! A register may also hold maps and lists as values. The reads settle the ambiguity: if they are
+//! A register may also hold maps and lists as values. The reads settle the ambiguity: if reads are
 //! invoked with a map or an empty list, then all arguments are wrapped that way.
 
 use std::borrow::Cow;
@@ -39,7 +39,8 @@ enum Wrapping {
 ///
 /// # Errors
 ///
-/// Returns a question for the user if the wrapping has an unknown field that may hold the keys.
+/// Returns a message for the user if the arguments have an unrecognized field that may hold the
+/// keys.
 pub(super) fn unwrap(
     transcript: &mut Cow<'_, Transcript>,
     pairing: &Pairing,
@@ -131,7 +132,8 @@ fn find(
             .any(|pair| is_invoked_query(&pair))
             .then_some((Wrapping::List, false));
     }
-    // If a read is a single entry, its value is the result, which may be nil or unwrapped.
+    // If one entry holds both the invocation and the completion of a read, the entry's value is the
+    // result and not an argument. A result may be nil or unwrapped, so skip it.
     let arguments = || {
         pairs()
             .filter(|pair| is_invoked_query(pair) || !is_query(pair))
@@ -216,7 +218,7 @@ fn map_in(cell: Cell, cells: &Cells) -> Option<&Value> {
         .filter(|value| value.as_map().is_some())
 }
 
-/// Returns the options for the fields of a map that were inferred to have one of these meanings.
+/// Returns a `--field` option for each field of `map` whose inferred meaning is in `meanings`.
 pub(super) fn inferred_names(
     map: &Value,
     meanings: &[Field],
@@ -230,7 +232,7 @@ pub(super) fn inferred_names(
         .collect()
 }
 
-/// Returns the value of the map's field that has this meaning.
+/// Finds the field of `map` that has this meaning, and returns its value.
 pub(super) fn field<'v>(
     map: &'v Value,
     meaning: Field,

@@ -1,7 +1,7 @@
 //! Classifies a server's response by the outcome that it indicates.
 //!
-//! Some responses are self-explanatory, such as `"OK"`, `"busy"` or `{"acquired": false}`. For the
-//! others, see [`answers`](super::infer::answers).
+//! Some responses are self-explanatory, such as `"OK"`, `"busy"` or `{"acquired": false}`. Other
+//! responses are interpreted by module [`answers`](super::infer::answers).
 
 use super::Transcript;
 use super::choice::{Choice, scoped_answer};
@@ -10,8 +10,8 @@ use super::infer::names::classify;
 use crate::edn::{Value, look_up};
 use crate::history::Kind;
 
-/// The outcome that a response indicates. If an operation has several indications, the last variant
-/// in this list wins.
+/// The outcome that a response indicates. If several fields of an operation indicate different
+/// outcomes, the variant that is declared last wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum AnswerKind {
     /// The response is an ordinary value, and indicates no outcome.
@@ -61,9 +61,9 @@ const ANSWERS: [(AnswerKind, &str); 4] = [
     ),
 ];
 
-/// Words that determine the outcome if they are the whole response. Inside a longer text they only
-/// suggest that it is a status message, because `no conflict` and `already committed` are not
-/// rejections.
+/// Words that determine the outcome only if they make up the entire response. Inside a longer text,
+/// such a word merely suggests that the text is a status message: `no conflict` and
+/// `already committed`, for example, are not rejections.
 const WORDS: [(AnswerKind, &str); 4] = [
     (AnswerKind::Open, INDETERMINATE),
     (
@@ -82,7 +82,7 @@ const INDETERMINATE: &str = "timeout timedout timed deadline unknown indetermina
 /// The maximum length of a status message, in bytes.
 const MESSAGE_MAX: usize = 300;
 
-/// The HTTP status codes that stores commonly return.
+/// The HTTP status codes commonly returned by data stores.
 const CODES: [(AnswerKind, &[i64]); 4] = [
     (AnswerKind::Yes, &[200, 201, 204]),
     (AnswerKind::Empty, &[404]),
@@ -90,7 +90,7 @@ const CODES: [(AnswerKind, &[i64]); 4] = [
     (AnswerKind::Open, &[202, 408, 500, 502, 503, 504]),
 ];
 
-/// The outcome that one field of an entry or of a response indicates.
+/// Evidence about an operation's outcome, taken from one field of an entry or of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Signal {
     Status(AnswerKind),
@@ -102,8 +102,9 @@ pub(super) enum Signal {
 }
 
 impl Signal {
-    /// Returns the first unknown word that would determine the outcome. The word is either in a flag, or
-    /// in an error that looks like a rejection but is not confirmed by a status.
+    /// Returns the first unrecognized word on which the outcome depends. The word is either the
+    /// value of a flag, or an error that looks like a rejection although no status confirms the
+    /// rejection.
     pub fn unknown_word(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
         let is_rejected = (signals.clone())
             .any(|(it, _)| matches!(it, Signal::Status(AnswerKind::No | AnswerKind::Empty)));
@@ -117,9 +118,8 @@ impl Signal {
         signals.into_iter().find(is_unknown).map(|(_, value)| value)
     }
 
-    /// Returns the first error that makes its operation indeterminate only because the error is
-    /// unknown. Errors that mention a timeout or similar are skipped, because they are indefinite
-    /// anyway.
+    /// Returns the first unrecognized error that leaves its operation indeterminate. Errors that
+    /// mention a timeout or a similar word are skipped, because they are indefinite in any case.
     pub fn unknown_error(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
         let is_rejected = signals
             .clone()
@@ -147,8 +147,8 @@ impl Signal {
                 Signal::UnknownFlag => strongest = Some(AnswerKind::Open),
             }
         }
-        // An unknown error makes the operation indeterminate, because it may have occurred after the
-        // operation took effect.
+        // An unknown error makes the operation indeterminate, because the error may have occurred
+        // after the operation took effect.
         strongest.max((has_error && !is_rejected).then_some(AnswerKind::Open))
     }
 }
@@ -215,8 +215,8 @@ impl Transcript {
         })
     }
 
-    /// Returns the options that correspond to the inferred meanings of the words and field names in
-    /// a response.
+    /// Returns the command-line options that reproduce the meanings inferred for the words and
+    /// field names in a response.
     pub(crate) fn inferred_in(&self, scope: &str, answer: &Value) -> Vec<Choice> {
         if self.dialect.answer_in(scope, answer).is_some() {
             return Vec::new();
@@ -240,8 +240,8 @@ impl Transcript {
         choices
     }
 
-    /// Returns the options that correspond to the inferred meaning of a field's value, which may be
-    /// a status code.
+    /// Returns the command-line options that reproduce the meaning inferred for a field's value.
+    /// The value may be a status code.
     pub(super) fn inferred_in_field(&self, name: &str, field: Field, value: &Value) -> Vec<Choice> {
         match (self.signal(name, field, value), value.as_int()) {
             (Some(Signal::Status(answer_kind)), Some(_))
@@ -254,8 +254,8 @@ impl Transcript {
         }
     }
 
-    /// Returns the option that corresponds to the inferred meaning of a nested field, unless the
-    /// dialect defines it.
+    /// Returns the command-line option that reproduces the meaning inferred for a nested field, or
+    /// `None` if the dialect already defines the field.
     pub(crate) fn inferred_name(&self, name: &str) -> Option<Choice> {
         let (field, rank) = classify(name);
         Choice::of_field(name, field, rank)
@@ -298,8 +298,8 @@ fn kind_of_words(text: &str) -> Option<AnswerKind> {
         .or(is_reply.then_some(AnswerKind::Yes))
 }
 
-/// Returns the outcome that a word inside a text suggests. This is only a reason to ask the user,
-/// and never determines an outcome.
+/// Returns the outcome that a word inside a text suggests. The result is used only to decide
+/// whether to ask the user, and never determines an outcome.
 pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
     WORDS
         .iter()

@@ -1,4 +1,5 @@
-//! Represents decisions about how to read a file as the equivalent options of `eddy check`.
+//! Expresses each decision about how to read a file as the equivalent command-line option of
+//! `eddy check`.
 
 use std::borrow::Cow;
 
@@ -7,15 +8,15 @@ use super::dialect::{ANSWERS, ARGUMENT, FIELDS, without_colon};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 
-/// One decision about how to read a file, and the equivalent option.
+/// A command-line option that reproduces one decision about how to read a file.
 #[derive(Clone, Debug)]
 pub(crate) struct Choice {
     pub option: String,
-    /// Whether `--strict` requires the option. This is false if the option was given, or if
-    /// Jepsen's format implies it.
+    /// Whether the option was inferred, in which case `--strict` requires the user to pass it. This
+    /// is false if the user did pass it, or if Jepsen's format implies it.
     pub is_inferred: bool,
-    /// Determines the option's position on the command line, where the first of two fields with the
-    /// same meaning wins.
+    /// The sort key for the command line. The order matters because, of two fields with the same
+    /// meaning, the first one wins.
     pub(super) rank: Rank,
 }
 
@@ -56,8 +57,8 @@ pub(crate) fn spelling(value: &Value) -> String {
     }
 }
 
-/// Returns the option that defines a response within a scope, such as `--answer cas:fail=null`. An
-/// empty scope means everywhere.
+/// Returns the option that defines a response within a scope, such as `--answer cas:fail=null`. The
+/// scope is an operation or a field name. If the scope is empty, the option applies everywhere.
 pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
     let (meaning, _) = ANSWERS
         .iter()

@@ -1,4 +1,5 @@
-//! Defines the meanings of a file's fields, types, operations and responses.
+//! Defines a history file's *dialect*: the meanings of its field names, entry types, operation
+//! names and responses.
 
 use std::collections::BTreeMap;
 
@@ -74,7 +75,7 @@ pub struct Dialect {
     types: BTreeMap<String, Kind>,
     operations: BTreeMap<String, String>,
     answers: Vec<AnswerMeaning>,
-    /// The operations for which the answer field is known to hold a status, or known to hold a result.
+    /// Operation names, each paired with the meaning of its answer field: a status or a result.
     answer_fields: Vec<(String, Field)>,
     order: Option<Order>,
     is_order_given: bool,
@@ -82,7 +83,7 @@ pub struct Dialect {
     choices: Vec<Choice>,
 }
 
-/// The source of the order in which the entries of a file happened.
+/// The criterion that determines the chronological order of a file's entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Order {
@@ -123,7 +124,8 @@ impl Dialect {
     /// `error`, `index`, `time`, `start`, `end`, `duration`, or `ignore` for none.
     ///
     /// Several fields can form a composite key. `status` and `answer` can be prefixed with an
-    /// operation, as in `read:status`, to specify what the answer field holds for that operation.
+    /// operation, as in `read:status`, to set the meaning of the answer field for that operation
+    /// only.
     ///
     /// # Errors
     ///
@@ -273,7 +275,8 @@ impl Dialect {
         }
     }
 
-    /// Treats the answer field as a status for one operation, unless the user specified its meaning.
+    /// Treats the answer field as a status for one operation, unless the user specified the field's
+    /// meaning.
     pub(super) fn infer_status_in_answer(&mut self, operation: &str, name: &str) {
         if self.answer_field_of(operation).is_none() {
             self.answer_fields
@@ -365,8 +368,8 @@ impl Dialect {
         self.types.get(&spelling(word)).copied().or_else(answer)
     }
 
-    /// Returns the name that an operation or a step is mapped to, ignoring case, or `name` if it is
-    /// not mapped.
+    /// Returns the model's name for an operation or a transaction step, or `name` itself if there
+    /// is no mapping. The lookup ignores case.
     pub(crate) fn operation<'a>(&'a self, name: &'a str) -> &'a str {
         let mut operations = self.operations.iter();
         let case_insensitive_match = || {

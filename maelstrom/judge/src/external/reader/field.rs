@@ -16,42 +16,44 @@ pub(crate) enum Field {
     Answer,
     /// The key of the object.
     Key,
-    /// A name that probably identifies the object.
+    /// A field such as `name` or `topic`, which probably identifies the object.
     Label,
     Time,
-    /// The start, end and duration in an entry that describes a whole operation.
+    /// `Start`, `End` and `Duration` give the timing of an entry that holds both an invocation and
+    /// its completion.
     Start,
     End,
     Duration,
     /// The outcome of an operation that returned, as a word or a code.
     Status,
-    /// The outcome as flags: the operation succeeded, failed, is indeterminate, or found a value.
+    /// This variant and the next three are boolean flags: the operation succeeded, failed, is
+    /// indeterminate, or found a value.
     Success,
     Failure,
     Open,
     Found,
-    /// A success flag that applies only to locks and compare-and-set. Other operations may carry
-    /// it, always as false.
+    /// A success flag that applies only to locks and compare-and-set. Other operations may also
+    /// have this field, but always set to false.
     Condition,
     /// The error, if any.
     Error,
-    /// The expected and the new value of a compare-and-set.
+    /// `Expected` and `Replacement` are the old and the new value of a compare-and-set.
     Expected,
     Replacement,
     Index,
-    /// The whole entry in EDN, which Eddy writes into its JSON.
+    /// An EDN copy of the entry, which Eddy includes in its JSON output.
     Edn,
     /// A field that does not affect the verdict. It is kept under its name.
     Ignored,
-    /// An unknown field. It is also kept.
+    /// An unknown field. It is kept under its name.
     Other,
 }
 
 /// The number of meanings.
 pub(super) const FIELDS: usize = Field::Other as usize + 1;
 
-/// How certain the meaning of a field name is. If two fields have the same meaning, the higher rank
-/// wins.
+/// The confidence in the meaning of a field name. If two fields have the same meaning, the higher
+/// rank wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rank {
     /// The name often means something else.

@@ -1,4 +1,4 @@
-//! Converts between transcripts and histories.
+//! Converts between a `Transcript`, the reader's compact representation, and a `History`.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -44,8 +44,8 @@ impl Transcript {
         let mut history = History::default();
         for entry in &self.entries {
             let f = function(self.cells.interned(entry.function));
-            // If the file has a separate answer field, `apply_answers` has swapped the two, so the
-            // answer field now holds the original `value`.
+            // If the file has a separate answer field, `apply_answers` has swapped that field with
+            // `value`, so the answer field now holds the original `value`.
             let answer_field = self.field(entry, Field::Answer);
             let has_separate_answer =
                 !uses_answers && !answer_field.is_nothing() && entry.kind != Some(Kind::Invoke);
@@ -128,8 +128,8 @@ impl Transcript {
         self.entries.push(entry);
     }
 
-    /// Returns whether the keys of logs are numbers. JSON turns them into strings in the result of
-    /// a poll.
+    /// Returns whether the keys of logs are numbers. In JSON, a poll result is an object, so its
+    /// keys have become strings.
     fn has_numeric_log_keys(&self) -> bool {
         let is_send = |step: &Cell| match self.cells.as_seq(*step) {
             Some([name, key, ..]) => {
@@ -152,7 +152,7 @@ fn function(name: &str) -> Cow<'static, str> {
     }
 }
 
-/// Renames the steps of a transaction as the dialect specifies.
+/// Renames the steps (micro-operations) of a transaction as the dialect specifies.
 fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     let Some(steps) = value.as_seq() else {
         return value;
@@ -179,8 +179,8 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     )
 }
 
-/// Restores what JSON loses in the steps of a transaction or a log operation: lowercase keywords
-/// and numeric keys.
+/// Restores the lowercase keywords and numeric keys in the steps of a transaction or a log
+/// operation. JSON can represent neither.
 fn with_keywords(f: &str, value: Value, has_numbers_as_keys: bool) -> Value {
     let functions = ["txn", "send", "poll"];
     let Some(steps) = value

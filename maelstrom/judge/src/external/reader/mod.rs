@@ -1,11 +1,13 @@
 //! Reads a history file of any supported format into a [`Transcript`].
 //!
-//! Jepsen writes two entries for each operation: its invocation and its completion. Other tools use one entry with both
-//! times, other names, or other units. The reader has three stages:
+//! Jepsen writes two entries for each operation: its invocation and its completion. Other tools may
+//! use different field names or time units. They may also write a *single-entry operation*: one
+//! entry that holds both the start time and the end time. The reader has three stages:
 //!
-//! 1. [`parse`] turns text into a table of names and values.
-//! 2. [`infer`] completes the user's [`Dialect`], which defines the meanings of the names and words.
-//! 3. [`apply`] interprets the table in that dialect.
+//! 1. Module [`parse`] turns text into a table of names and values.
+//! 2. Module [`infer`] fills in the gaps in the user's [`Dialect`], which assigns a meaning to each
+//!    field name and status word.
+//! 3. Module [`apply`] interprets the table according to that dialect.
 //!
 //! The result has the structure of a Jepsen history, but takes a quarter of the memory of a
 //! [`History`].
@@ -40,7 +42,7 @@ pub(crate) use {
     time::Moment,
 };
 
-/// The index of an entry for which the file gives no index.
+/// A placeholder for a missing index.
 const NO_INDEX: u32 = u32::MAX;
 
 /// The entries of a history file in compact form, in the order in which they happened.
@@ -52,37 +54,37 @@ pub struct Transcript {
     extra: Vec<ExtraField>,
     /// The assumptions that were made, as sentences without a final period.
     notes: Vec<String>,
-    /// A problem that prevents any verdict.
+    /// A description of a problem that prevents any verdict.
     pub(crate) obstacle: Option<String>,
-    /// A message about an outcome whose meaning is unknown, with the options that would define it.
-    /// Operations with that outcome are indeterminate.
+    /// A message that asks the user to define an unrecognized response, and suggests options for
+    /// doing so. Operations with that response are treated as indeterminate.
     pub(crate) unresolved: Option<String>,
     /// The line of the first entry whose order had to be guessed, because operations began and
     /// ended at the same time.
     pub(crate) first_ambiguous_tie: Option<u32>,
     /// Whether the file has only completions, and therefore no real-time order.
     pub(crate) lacks_invocations: bool,
-    /// Whether any entry describes a whole operation.
+    /// Whether the file has any single-entry operation.
     has_spans: bool,
-    /// Whether any such entry has an end time.
+    /// Whether any single-entry operation has an end time.
     has_ends: bool,
-    /// Whether the values come from a field that holds only arguments, so that they cannot be
+    /// Whether the values come from an argument-only field, such as `args`, and so cannot be
     /// responses.
     has_arguments: bool,
     /// Whether a field explicitly marks some operation as having found no value.
     pub(crate) marks_not_found: bool,
     /// The interned name of the time field.
     time_name: u32,
-    /// For each meaning, whether any additional field has it.
+    /// For each `Field` variant, whether any additional field has that meaning.
     meanings: [bool; field::FIELDS],
     pub(crate) dialect: Dialect,
     pub(crate) is_json: bool,
     /// Whether transaction steps may be named differently from Jepsen's.
     has_nonstandard_steps: bool,
     times: time::Times,
-    /// The lines of the maps that are not operations.
+    /// The line numbers of the skipped maps, such as headers, that are not operations.
     skipped_lines: Vec<u32>,
-    /// The `jq` path to a list of operations that is nested in the first such map.
+    /// If the first skipped map contains a nested list of operations, the `jq` path to that list.
     nested: Option<String>,
     /// Caches of the values seen so far in the type field and the function field.
     kinds: Vec<(Cell, Option<Kind>)>,
@@ -92,8 +94,8 @@ pub struct Transcript {
 /// The invocation or the completion of an operation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entry {
-    /// The process. Once the clients are numbered, an integer is a client and anything else is the
-    /// nemesis.
+    /// The process. After process numbers have been assigned, an integer denotes a client, and any
+    /// other value denotes the nemesis.
     pub process: Cell,
     pub value: Cell,
     pub moment: Moment,
@@ -101,13 +103,13 @@ pub(crate) struct Entry {
     pub function: u32,
     pub index: u32,
     line: u32,
-    /// The position of its first additional field.
+    /// The position of this entry's first additional field in the transcript.
     extra: u32,
-    /// An ID that the invocation and the completion of a whole operation share.
+    /// An ID that links the invocation and the completion of a single-entry operation.
     number: u32,
     pub kind: Option<Kind>,
-    /// Whether the file has a single value for the whole operation, which may be the argument or
-    /// the response.
+    /// Whether the file records only one value for the operation. That value may be either the
+    /// argument or the response.
     pub has_single_value: bool,
     /// Whether a field marks the operation as having found nothing, regardless of `value`.
     pub found_nothing: bool,
@@ -135,8 +137,8 @@ impl Entry {
 }
 
 impl Transcript {
-    /// Returns the assumptions that were made where the file is ambiguous, and how to override
-    /// them. Each is a sentence without a final period.
+    /// Returns one note for each assumption that the reader made about an ambiguous file. A note
+    /// explains how to override the assumption, and is a sentence without a final period.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }

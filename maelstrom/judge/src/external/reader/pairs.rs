@@ -6,12 +6,12 @@ use super::{Entry, NO_INDEX, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
-/// Returns the position of each entry's counterpart: its invocation or its completion, or the entry
-/// itself if it has none. Also returns whether each client alternates between invocations and
-/// completions.
+/// Returns the position of each entry's counterpart. The counterpart of an invocation is its
+/// completion, and vice versa. An unmatched entry is its own counterpart. Also returns whether each
+/// client alternates between invocations and completions.
 ///
-/// Until the clients are numbered, the nemesis cannot be identified, so an `info` entry needs no
-/// invocation.
+/// If `are_clients_numbered` is false, nemesis entries cannot be identified yet, so an `info` entry
+/// without an invocation is allowed.
 pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
     let mut open: HashMap<u64, u32> = HashMap::default();
@@ -32,8 +32,8 @@ pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
     (counterparts, is_well_formed)
 }
 
-/// Returns a dedicated client for an operation that overlaps with other operations of its original
-/// client.
+/// Returns a unique client ID for the operation at `position`, so that the operation may overlap
+/// with others from its original client.
 pub(super) fn dedicated_client(position: usize) -> Cell {
     Cell::int(position as i64).expect("the position of an entry fits in a cell")
 }
@@ -72,8 +72,8 @@ impl Transcript {
         transcript
     }
 
-    /// Returns a copy in which an operation that ends at the same time as another begins is
-    /// concurrent with it. Each operation gets its own client.
+    /// Returns a copy in which two operations are concurrent if one ends at exactly the time that
+    /// the other begins. Each operation gets its own client.
     pub(crate) fn with_concurrent_ties(&self) -> Transcript {
         let mut transcript = self.clone();
         let (counterparts, _) = self.pairs();

@@ -1,4 +1,5 @@
-//! Reads a transcript: parse, infer, apply.
+//! Reads a history file into a transcript by running the reader's three stages: parsing the text,
+//! inferring the dialect (the meanings of field names and status words), and applying the dialect.
 
 use std::io::Read;
 use std::path::Path;
@@ -14,8 +15,8 @@ impl Transcript {
     ///
     /// # Errors
     ///
-    /// Returns an error if the file cannot be read or parsed. It names the file and the line, and
-    /// what was expected there.
+    /// Returns an error if the file cannot be read or parsed. The error names the file, the line
+    /// and the expected input.
     pub fn read_file(path: &Path) -> Result<Transcript> {
         Transcript::read_file_in(&Dialect::default(), path)
     }
@@ -36,8 +37,8 @@ impl Transcript {
     ///
     /// # Errors
     ///
-    /// Returns an error if the content is not a history, or a line cannot be parsed. It names the
-    /// line and what was expected there.
+    /// Returns an error if the content is not a history, or a line cannot be parsed. The error
+    /// names the line and the expected input.
     pub fn read(from: impl Read) -> Result<Transcript> {
         Transcript::read_in(&Dialect::default(), from)
     }
@@ -52,7 +53,7 @@ impl Transcript {
         Transcript::read_as(dialect, None, &mut *encoding::stream(from)?)
     }
 
-    /// Reads operations from text. If `notation` is `None`, it is detected.
+    /// Reads operations from text. Detects the notation if `notation` is `None`.
     pub(in crate::external) fn read_as(
         dialect: &Dialect,
         notation: Option<Notation>,

@@ -252,8 +252,8 @@ fn named_processes_are_numbered() {
         .map(|op| op.process.to_string())
         .collect();
     assert_eq!(processes, ["0", "1", "0", ":nemesis"]);
-    // Among numbered processes, a named process is a client only if it completes a function that
-    // they also call.
+    // If some processes have numbers, a named process is a client only if it successfully calls the
+    // same function as a numbered process.
     let mixed = format!("{text} {{:type :invoke, :f :read, :process 0}}");
     let history = read(&mixed).unwrap();
     assert_eq!(history.clients().count(), 3);

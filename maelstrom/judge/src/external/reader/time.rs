@@ -4,8 +4,8 @@ use super::Entry;
 use super::field::UNITS;
 use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
 
-/// The thresholds above which a time without a unit is a Unix timestamp in nanoseconds,
-/// microseconds or milliseconds. Each is paired with the unit in nanoseconds.
+/// Pairs of a threshold and a unit in nanoseconds. A unitless time at or above a threshold is
+/// assumed to be a Unix timestamp in that unit.
 const UNIX_TIME_UNITS: [(i64, i64); 3] = [
     (100_000_000_000_000_000, 1),
     (100_000_000_000_000, 1_000),
@@ -14,11 +14,12 @@ const UNIX_TIME_UNITS: [(i64, i64); 3] = [
 
 const SECOND: i64 = 1_000_000_000;
 
-/// The maximum number of seconds that fits in a [`Moment`]. As a Unix timestamp, it is in the
-/// year 2096.
+/// The maximum number of seconds that fits in a [`Moment`]. As a Unix timestamp, this value falls
+/// in the year 2096.
 const SECONDS_MAX: f64 = 4e9;
 
-/// Times at or above this value mean "never". Unix timestamps in nanoseconds reach it in the year 2115.
+/// Times at or above this value mean "never". Unix timestamps in nanoseconds reach this value in
+/// the year 2115.
 const NEVER: f64 = 4.6e18;
 
 /// The time of an entry, in nanoseconds. While a file is being read, the lowest bit records whether the
@@ -34,7 +35,8 @@ impl Moment {
         self == Moment::NONE
     }
 
-    /// Returns the nanoseconds since the start of the run, or 0 if the time is earlier or unknown.
+    /// Returns the nanoseconds since the start of the run, or 0 if the time is unknown or precedes
+    /// the start.
     pub fn nanoseconds(self) -> u64 {
         self.0.max(0) as u64
     }
@@ -93,7 +95,8 @@ impl Stamp {
             Some(seconds * i128::from(SECOND) + part("nanos nanos_since_epoch").unwrap_or(0))
         };
         let time_of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
-        // Go's logs have slashes in dates, and Go's times have the zone name after the offset.
+        // Go's logger writes dates with slashes, and Go's `time.Time` prints the zone name after
+        // the offset.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
         let date = Instant::parse(&date).map(|moment| moment.0);
         let nanos = date.or_else(time_of_day).or_else(from_seconds_and_nanos)?;
@@ -110,8 +113,8 @@ impl Stamp {
         }
     }
 
-    /// Returns whether this end time is a placeholder for an operation that began at `start` and
-    /// never ended: 0, -1, or the maximum integer.
+    /// Returns whether this end time is a placeholder (0, -1 or the maximum integer) for an
+    /// operation that never completed. `start` is the operation's start time.
     pub fn means_never(self, start: Stamp) -> bool {
         let end = self.as_float();
         end >= NEVER || (end <= 0.0 && end < start.as_float())
@@ -140,13 +143,13 @@ impl Stamp {
     }
 }
 
-/// The evidence about the unit of a file's times.
+/// Collects evidence about the unit of a file's times, and normalizes the times.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Times {
     /// Whether a field name or a date specifies the unit.
     has_unit: bool,
-    /// The unit of all times if any has a fractional part: seconds, unless the numbers are too
-    /// large for that.
+    /// If any time has a fractional part, the unit of all times, in nanoseconds. The unit is
+    /// seconds unless the numbers are too large to be seconds.
     fraction_unit: Option<i64>,
 }
 
@@ -178,8 +181,8 @@ impl Times {
         Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
-    /// Converts all times to nanoseconds since the start of the run. For Unix timestamps, the
-    /// earliest one is the start.
+    /// Converts all times to nanoseconds since the start of the run. If the times are Unix
+    /// timestamps, the run starts at the earliest one.
     pub fn finalize(self, entries: &mut [Entry]) {
         let mut first = i64::MAX;
         for moment in known_moments(entries) {

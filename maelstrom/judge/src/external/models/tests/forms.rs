@@ -59,7 +59,7 @@ fn cases() -> Vec<Case> {
     cases
 }
 
-/// Applies an option of `eddy check`, named without its dashes.
+/// Applies an option of `eddy check`, given by its name without the leading `--`.
 fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Dialect) {
     match (option, value, value.split_once('=')) {
         ("initial", ..) => options.initial = initial(value),

@@ -18,8 +18,8 @@ use crate::history::{Kind, Operation, Process};
 
 static TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read nil"));
 
-/// Generates a history of fewer than eight operations, each by its own process. `effect` applies an
-/// operation to the object and returns its result.
+/// Generates a history of fewer than eight operations, each by its own process. `apply_operation`
+/// applies an operation to the object and returns the operation's result.
 fn generate(
     rng: &mut ChaCha8Rng,
     operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
@@ -78,7 +78,8 @@ fn attempts(model: &str, history: &History) -> Vec<Attempt> {
     objects.get(0).attempts()
 }
 
-/// Compares verdicts, and makes sure that both valid and invalid histories occur.
+/// Asserts that the two verdicts from `run_case` agree for every seed, and that both valid and
+/// invalid histories occur.
 fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     let (histories, mut valid) = (cases(1000), 0);
     for seed in 0..histories {
@@ -97,8 +98,8 @@ fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     );
 }
 
-/// Compares the verdicts for a collection. Given its length, `position` returns the position of the
-/// element to remove.
+/// Compares the two checkers on a collection. `removal_position` maps the collection's length to
+/// the position of the element to remove.
 fn collections(name: &str, collection: Collection, position: fn(usize) -> usize) {
     compare(|rng| {
         let mut contents: Vec<Value> = Vec::new();

@@ -1,4 +1,5 @@
-//! Validates and completes the entries of a file, so that they form a history in Jepsen's format.
+//! Validates the entries of a file and fills in omitted fields, so that the entries form a history
+//! in Jepsen's format.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,8 @@ use crate::external::reader::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
-    /// Checks the entries against each other, and gives each its type and its time.
+    /// Checks that the entries are consistent with each other, and sets the type and the time of
+    /// each entry.
     ///
     /// # Errors
     ///
@@ -51,7 +53,8 @@ impl Transcript {
         }
     }
 
-    /// Rejects a field that the user declared but no entry has, because its name is probably mistyped.
+    /// Returns an error if a user-declared field appears in no entry, because the name is probably
+    /// mistyped.
     fn require_given_fields(&self) -> Result<()> {
         match self.dialect.names().find(|name| !self.cells.has_name(name)) {
             Some(name) => bail!("--field names {name:?}, and no entry has such a field"),
@@ -84,8 +87,8 @@ impl Transcript {
         Ok(())
     }
 
-    /// Requires either all entries or none to have a type. If none has, every entry is a successful
-    /// completion.
+    /// If no entry has a type, marks every entry as a successful completion. Returns an error if
+    /// only some entries have a type.
     fn fill_in_kinds(&mut self) -> Result<()> {
         let missing = self.entries.iter().find(|entry| entry.kind.is_none());
         if let Some(missing) = missing {

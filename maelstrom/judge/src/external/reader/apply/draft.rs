@@ -1,4 +1,4 @@
-//! Converts the fields of one row into an entry of the transcript.
+//! Converts one parsed map of a history file into an entry of the transcript.
 
 mod kind;
 mod times;
@@ -9,8 +9,8 @@ use crate::external::reader::parse::format::path_to_entries;
 use crate::external::reader::{Dialect, Entry, Moment, NO_INDEX, Transcript};
 use crate::history::Kind;
 
-/// The fields of an entry under construction. Interpreted fields are taken out, and the rest become
-/// additional fields.
+/// The fields of an entry under construction. Each field is removed once it has been interpreted.
+/// The remaining fields are stored as the entry's additional fields.
 #[derive(Debug)]
 pub(super) struct Draft {
     pub line: u32,
@@ -54,8 +54,8 @@ impl Draft {
             || (has(Field::Function) && [Value, Answer, Key, Start, End, Time].into_iter().any(has))
     }
 
-    /// Adds a field. If two fields have the same meaning, the higher rank wins, and then the lower
-    /// number.
+    /// Adds a field. If two fields have the same meaning, the higher rank wins, and ties go to the
+    /// field that the dialect defined first.
     pub fn set(&mut self, resolved: ResolvedField, value: Cell) {
         let position = &mut self.positions[resolved.field as usize];
         let (current, existing) = &self.fields[*position];
@@ -85,7 +85,7 @@ impl Draft {
         std::mem::replace(&mut self.fields[position].1, Cell::ABSENT)
     }
 
-    /// Adds the entry to a transcript. An entry that describes a whole operation becomes an
+    /// Adds the entry to a transcript. An entry with both a start and an end time is split into an
     /// invocation and a completion.
     ///
     /// # Errors
@@ -161,8 +161,8 @@ impl Draft {
         Ok(())
     }
 
-    /// Returns the fields that were not taken. If several fields have the same meaning, only one keeps
-    /// that meaning. Statuses, flags and errors always keep theirs.
+    /// Returns the fields that were not taken. If several fields have the same meaning, only one
+    /// keeps that meaning. Status, flag and error fields are exempt from this rule.
     fn extra(&self) -> impl Iterator<Item = (ResolvedField, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());
@@ -215,8 +215,8 @@ impl Draft {
         let (name, content) = variant
             .and_then(|map| map.iter().next())
             .map_or((&operation, None), |(name, content)| (name, Some(content)));
-        // Go writes enum constants as numbers, and Porcupine's register distinguishes its two
-        // operations by a bool.
+        // Go writes enum constants as numbers, and Porcupine's register model uses a bool to
+        // distinguish reads from writes.
         let is_constant = name.as_int().is_some() || matches!(name, Value::Bool(_));
         let constant = (is_named && is_constant).then(|| name.to_string());
         let text = name
@@ -291,8 +291,8 @@ impl Draft {
         );
     }
 
-    /// Takes the argument or the response. A compare-and-set may have separate fields for both of
-    /// its values, or only for the expected value.
+    /// Removes and returns the argument or the response. A compare-and-set may have a separate
+    /// field for its expected value, and another for its new value.
     fn value(&mut self, function: Cell, cells: &mut Cells) -> Cell {
         let (value, from) = (self.take(Field::Value), self.at(Field::Expected));
         let is_swap = || cells.as_name(function).is_some_and(is_swap);
@@ -355,8 +355,8 @@ impl Transcript {
     }
 }
 
-/// Converts a record such as `#jepsen.independent.Tuple[5 1]` to a plain key-value pair, as other
-/// versions of Jepsen write it.
+/// Converts a record such as `#jepsen.independent.Tuple[5 1]` to a plain key-value pair, which is
+/// the form that other versions of Jepsen write.
 fn untagged(cell: Cell, cells: &mut Cells) -> Cell {
     let Some(Value::Tagged(tagged)) = cells.as_other(cell) else {
         return cell;

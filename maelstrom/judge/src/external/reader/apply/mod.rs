@@ -1,5 +1,5 @@
-//! The third stage: builds a [`Transcript`] from a table and a complete dialect. It infers nothing,
-//! so only the dialect gives a field or a word its meaning.
+//! The reader's third stage: builds a [`Transcript`] from the parsed table. This stage infers
+//! nothing. The meaning of every field name and status word comes from the `Dialect`.
 
 mod arrange;
 mod draft;

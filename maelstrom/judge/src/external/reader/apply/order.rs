@@ -56,8 +56,8 @@ impl Transcript {
         Ok(())
     }
 
-    /// Assigns each whole operation its own client if any client's operations overlap. The times
-    /// alone then order them.
+    /// If any client has overlapping operations, gives every operation its own client, so that only
+    /// the times constrain the order. This applies to files with one entry per operation.
     fn separate_clients(&mut self) {
         let inverted = self.ends_before_it_begins();
         if let Some(line) = inverted {
@@ -74,7 +74,7 @@ impl Transcript {
         self.notes.push(note.to_owned());
     }
 
-    /// Returns the line of the first whole operation that ends before it begins.
+    /// Returns the line number of the first entry whose end time precedes its start time.
     fn ends_before_it_begins(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
         let mut single_entries = self.entries.iter().filter(|entry| entry.has_single_value);
@@ -95,8 +95,8 @@ pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     }
 }
 
-/// Sorts entries by time. Returns the line of the first entry whose position had to be guessed
-/// because of a tie.
+/// Sorts entries by time. Returns the line number of the first entry whose position had to be
+/// guessed because of a tie.
 pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
     // Nemesis entries may lack a time, so they inherit the previous entry's time.
     let mut latest = Moment::NONE;
@@ -110,11 +110,11 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
     break_ties(entries)
 }
 
-/// Orders entries with equal times so that as many operations as possible overlap. An operation
-/// ends only when its client begins the next one.
+/// Orders entries with equal times so that as many operations as possible overlap. Each completion
+/// is delayed until just before its client's next invocation.
 ///
 /// If several clients end one operation and begin another at the same time, their order is a guess.
-/// Returns the line of the first such entry.
+/// Returns the line number of the first such entry.
 fn break_ties(entries: &mut [Entry]) -> Option<u32> {
     let mut first_ambiguous_tie = None;
     for tied in entries.chunk_by_mut(|a, b| a.moment == b.moment) {

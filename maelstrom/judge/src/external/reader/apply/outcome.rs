@@ -1,8 +1,8 @@
 //! Determines the outcome and the result of each operation.
 //!
-//! Jepsen records the outcome in `type` and the result in `value`. Other tools always record a
-//! plain return, and put the details in separate fields such as `result`, `status`, `ok`, `error`
-//! and `timeout`.
+//! Jepsen records the outcome in `type` and the result in `value`. Other tools give every
+//! completion the same type, and put the outcome in separate fields such as `result`, `status`,
+//! `ok`, `error` and `timeout`.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use crate::history::Kind;
 #[derive(Debug, Default)]
 pub(in crate::external) struct Signals(HashMap<Occurrence, Option<Signal>>);
 
-/// A value in one field of one function.
+/// A combination of a function, a field name and a value.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Occurrence {
     function: u32,
@@ -66,19 +66,19 @@ impl Signals {
     }
 }
 
-/// A summary of the outcomes of one function's operations that returned.
+/// Outcome statistics for the completed operations of one function.
 #[derive(Clone, Copy, Debug, Default)]
 struct Tally {
     returned: usize,
     has_ok: bool,
-    /// The interned name of their success flag.
+    /// The interned name of the function's success flag.
     flag: Option<u32>,
 }
 
 impl Transcript {
     /// Swaps the value and the answer field of each completion, so that the value is the response.
-    /// For functions whose answer field the dialect defines as a status, marks the field as a
-    /// status instead.
+    /// If the dialect defines a function's answer field as a status, the field is relabeled instead
+    /// of swapped.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
         let mut are_statuses: HashMap<u32, bool> = HashMap::default();
         for (position, invocation) in counterparts.iter().enumerate() {

@@ -21,8 +21,9 @@ enum RecordedProcess {
 }
 
 impl Transcript {
-    /// Assigns each client a number. As in Jepsen, a named process among numbered ones is the
-    /// nemesis, unless it completes a function that a numbered client also calls.
+    /// Assigns each client a number. As in Jepsen, if some processes have numbers, a process with a
+    /// name is treated as the nemesis. The exception is a named process that successfully calls the
+    /// same function as a numbered client.
     pub(in crate::external) fn processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
@@ -74,8 +75,9 @@ impl Transcript {
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 RecordedProcess::Nemesis => None,
-                // An `info` entry without a process is either a fault or a completion. Assigning it to
-                // the nemesis leaves any such operation indeterminate.
+                // An `info` entry without a process is either a fault or a completion. Assign the
+                // entry to the nemesis. If it was a completion, its operation is still
+                // indeterminate.
                 RecordedProcess::Missing if entry.kind == Some(Kind::Info) => None,
                 RecordedProcess::Missing => {
                     let message = "an operation needs a :process, as others here have one";
@@ -90,7 +92,8 @@ impl Transcript {
         Ok(())
     }
 
-    /// Returns the named processes that complete a function that a numbered process also calls.
+    /// Returns the named processes that successfully call the same function as some numbered
+    /// process.
     fn named_clients(&self, recorded_by_cell: &BTreeMap<u64, RecordedProcess>) -> BTreeSet<u64> {
         let (mut numbered_functions, mut named_functions) = (HashSet::default(), BTreeSet::new());
         if !recorded_by_cell

@@ -1,8 +1,9 @@
-//! Infers outcomes from the responses to one operation, or from the values of one status field.
+//! Infers outcomes from the responses to one function, such as `cas`, or from the values of one
+//! status field.
 //!
 //! An unrecognized response makes the operation indeterminate, and is reported to the user. An
-//! indeterminate operation may or may not have taken effect, so any remaining violation is
-//! independent of that response.
+//! indeterminate operation may or may not have taken effect, so any violation that is still found
+//! holds whatever the response means.
 
 use foldhash::HashMap;
 
@@ -12,7 +13,8 @@ use crate::external::reader::choice::{Choice, option, scoped_answer};
 use crate::external::reader::{Field, Transcript};
 use crate::history::Kind;
 
-/// The maximum number of distinct status words. If there are more, they are data, such as tokens.
+/// The maximum number of distinct status words. If a function returns more distinct words, they are
+/// treated as data, such as tokens.
 const WORDS_MAX: usize = 4;
 
 /// The data that the responses to a function may contain, besides success and failure.
@@ -31,15 +33,15 @@ pub(crate) enum Payload {
 /// The interpretation of one response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Interpretation {
-    /// The user gave it this meaning.
+    /// The user declared this meaning.
     Given(AnswerKind),
-    /// It is a known word or code.
+    /// The response is a known word or code.
     Known(AnswerKind),
-    /// It is unknown, and looks like a status message.
+    /// The response is unrecognized, and looks like a status message.
     Message,
-    /// It is unknown, and contains no digits.
+    /// The response is unrecognized, and contains no digits.
     Word,
-    /// It is unknown, and looks like an identifier or a record.
+    /// The response is unrecognized, and looks like an identifier or a record.
     Data,
 }
 
@@ -91,8 +93,8 @@ impl Answers {
         self.has_yes
     }
 
-    /// Records that other operations get an explicit confirmation on success, so `nil` may be a
-    /// rejection.
+    /// Records that other functions confirm success explicitly. A `nil` response to this function
+    /// may then be a rejection.
     pub fn expect_confirmation(&mut self) {
         self.has_success = true;
     }
@@ -168,7 +170,7 @@ impl Answers {
         let Some(interpretation) = self.interpretations.get(&answer) else {
             return match (answer.as_int(), self.numbers) {
                 // Do not treat `nil` as success if other operations got an explicit confirmation,
-                // because it may then be a rejection.
+                // because `nil` may then be a rejection.
                 _ if answer.is_nothing() => (self.payload == Payload::Anything
                     || !self.has_success)
                     .then_some(AnswerKind::Yes),
@@ -224,7 +226,7 @@ impl Answers {
             .chain(self.has_nil.then_some(Cell::NIL))
     }
 
-    /// Returns the options that correspond to the inferred meanings of the responses.
+    /// Returns the command-line options that reproduce the inferred meanings of the responses.
     pub fn choices(&self, transcript: &Transcript) -> Vec<Choice> {
         let choices = |answer: Cell| {
             let value = transcript.cells.value(answer);
@@ -246,8 +248,8 @@ impl Answers {
         self.distinct().flat_map(choices).collect()
     }
 
-    /// Returns a message about the first response whose meaning is unknown, with the options that
-    /// would define it.
+    /// Returns a message that asks the user to define the first unrecognized response, and suggests
+    /// options for doing so.
     pub fn unresolved(&self, transcript: &Transcript, ignores_nil: bool) -> Option<String> {
         let is_unknown =
             |it: &Cell| self.meaning(*it).is_none() && !(ignores_nil && it.is_nothing());
@@ -269,8 +271,8 @@ impl Answers {
             Payload::Nothing => format!("in the field {:?}", self.scope),
             _ => format!("as the answer to {}", self.scope),
         };
-        // Limit the suggested options to this operation for `null` and numbers, whose meanings can
-        // differ between operations.
+        // The meaning of `null` or a number can differ between functions, so in those cases limit
+        // the suggested options to this function.
         let is_general = value.as_name().is_some() || self.payload == Payload::Nothing;
         Some(ask_for_meaning(
             if is_general { "" } else { &self.scope },
@@ -279,8 +281,8 @@ impl Answers {
         ))
     }
 
-    /// Returns the name of an unknown field that is false, in the response to a lock or a
-    /// compare-and-set.
+    /// If the response to a lock or a compare-and-set has an unrecognized field set to `false`,
+    /// returns the field's name.
     fn unknown_flag<'v>(&self, answer: &'v Value, transcript: &Transcript) -> Option<&'v str> {
         let map = answer
             .as_map()
@@ -292,8 +294,8 @@ impl Answers {
         names.find(|name| transcript.meaning(name) == Field::Other)
     }
 
-    /// Returns a note about the first unknown error inside a response that made its operation
-    /// indeterminate.
+    /// Returns a note about the first unrecognized error in a response. Such an error makes the
+    /// operation indeterminate.
     pub fn error_note(&self, transcript: &Transcript) -> Option<String> {
         self.order.iter().find_map(|answer| {
             let answer = transcript.cells.value(*answer);
@@ -340,12 +342,13 @@ pub(super) fn error_note(error: &Value) -> String {
     )
 }
 
-/// Returns an unknown status, flag or error inside a map that would determine the outcome.
+/// If the response is a map, returns an unrecognized status, flag or error on which the outcome
+/// depends.
 fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
     Signal::unknown_word(signals_in(answer, transcript)?)
 }
 
-/// Returns the signal and the value of each field of a map that indicates an outcome.
+/// Returns the signal and the value of each outcome-related field in a map.
 fn signals_in(
     answer: &Value,
     transcript: &Transcript,

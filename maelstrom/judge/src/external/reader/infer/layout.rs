@@ -1,5 +1,5 @@
-//! Corrects fields whose usual meaning does not fit the file, such as a `type` that names
-//! operations, or a `return` that is not a time.
+//! Corrects the inferred meaning of fields that a file uses in an unusual way. For example, `type`
+//! may hold the operation name, and `return` may hold a result instead of a time.
 
 use super::{known_type, meanings, values_of};
 use crate::external::reader::dialect::Dialect;
@@ -15,8 +15,8 @@ fn inferred_names(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
     names
 }
 
-/// Detects files that put the operation under `type`, and the type under a name such as `event`,
-/// `action` or `status`.
+/// Handles files in which `type` holds the operation name, and a field such as `event`, `action` or
+/// `status` holds the entry type.
 pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let shapes = meanings(table, dialect);
     let is_operation = |shape: &[Field]| {
@@ -37,7 +37,8 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let Some(&name) = types.iter().find(|name| !holds_types(name)) else {
         return;
     };
-    // Consider only the shapes of operations that have this field, and not those of nemesis entries, for example.
+    // Consider only the shapes (lists of field names) of operations that have this field. This
+    // excludes nemesis entries, for example.
     let other_fields = || {
         let shapes = table.shapes.iter().zip(&shapes);
         shapes
@@ -66,8 +67,8 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     }
 }
 
-/// Reinterprets end fields such as `return`. Such a field is not an end time if the file has separate
-/// invocation entries and does not use a start field for their times.
+/// Reinterprets fields such as `return` that were assumed to be end times. The assumption is wrong
+/// if the file has separate invocation entries, unless those entries are timed by a start field.
 pub(super) fn infer_ends(table: &Table, dialect: &mut Dialect) {
     let is_timed_by_start =
         |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);

@@ -1,9 +1,9 @@
-//! The second stage: completes a [`Dialect`] from the names and words in a table.
-//! It accepts exact, known spellings only.
+//! The reader's second stage: infers the missing parts of a [`Dialect`] from the field names and
+//! status words in the parsed table. Only exact, known spellings are recognized.
 //!
-//! [`names`], [`layout`] and this module infer the meanings of fields and types. The [`order`] of
-//! the entries and the meanings of [`outcomes`] and [`answers`] are then inferred from the
-//! resulting entries. [`unknown`] examines the remaining fields.
+//! This module and its submodules [`names`] and [`layout`] infer the meanings of fields and entry
+//! types. Once the entries are built, module [`order`] infers their order, and modules [`outcomes`]
+//! and [`answers`] infer their outcomes. Module [`unknown`] examines the remaining fields.
 
 pub(super) mod answers;
 mod layout;
@@ -44,7 +44,8 @@ const TYPES: [(Kind, &str); 4] = [
     ),
 ];
 
-/// Returns the given dialect with a meaning for every known field and type in the table.
+/// Returns a copy of `user_dialect`, extended with a meaning for every known field and entry type
+/// in the table.
 pub(super) fn fields(table: &Table, user_dialect: &Dialect) -> Dialect {
     let mut dialect = user_dialect.clone();
     for name in table.names() {
@@ -64,7 +65,7 @@ fn infer_field(name: &str, dialect: &mut Dialect) {
     }
 }
 
-/// Returns the meanings of the fields of each shape.
+/// Returns the meaning of each field in each row shape (list of field names).
 fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
     let field = |name: &u32| {
         dialect
@@ -140,7 +141,7 @@ fn infer_requests(table: &Table, dialect: &mut Dialect) {
         .for_each(|name| infer_field(name, dialect));
 }
 
-/// Returns the entry type that a value spells, if the spelling is known.
+/// Returns the entry type that a value denotes, or `None` if the value is not recognized.
 fn known_type(table: &Table, cell: Cell) -> Option<Kind> {
     match (cell.as_int(), cell) {
         // Porcupine records the type as a number, or as a bool that is true for a return.
@@ -154,7 +155,8 @@ fn infer_types(table: &Table, dialect: &mut Dialect) {
     let word_with_kind = |cell: Cell| Some((table.cells.value(cell), known_type(table, cell)?));
     let words = values(table, dialect, |field, _| field == Field::Kind);
     let mut types: Vec<_> = words.into_iter().filter_map(word_with_kind).collect();
-    // A status can mark an invocation, unless the entry has a type or describes a whole operation.
+    // A status can mark an invocation, unless the entry has a type or holds both an invocation and
+    // its completion.
     if meanings(table, dialect).concat().contains(&Field::Status) {
         let statuses = values(table, dialect, |field, _| field == Field::Status).into_iter();
         let has_spans = meanings(table, dialect).concat().contains(&Field::Start);

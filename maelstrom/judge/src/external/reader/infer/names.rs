@@ -94,8 +94,8 @@ const FALLBACK_NAMES: [(Field, &str); 2] = [
     (Field::Value, "data payload body ops operations"),
 ];
 
-/// Words that denote a time only when combined with a time word or a unit, as in `req_time` and
-/// `ret_ns`.
+/// Words that denote a time only when combined with one of `TIME_WORDS` or with a unit, as in
+/// `req_time` and `ret_ns`.
 const TIME_QUALIFIERS: [(Field, &str); 3] = [
     (Field::Start, "request req send inv submit issue issued"),
     (
@@ -133,7 +133,7 @@ pub(in crate::external) fn classify(name: &str) -> (Field, Rank) {
     })
 }
 
-/// Classifies a name such as `lock_id` or `queueName` by the thing that it identifies.
+/// Classifies a name such as `lock_id` or `queueName` by its stem, here `lock` or `queue`.
 fn identifier(words: &[String]) -> Option<Field> {
     let name = words.concat();
     let mut suffixes = ["id", "name", "key"].into_iter();

@@ -11,9 +11,9 @@ use crate::external::reader::pairs::pairs;
 use crate::external::reader::{Entry, NO_INDEX, Transcript};
 
 impl Transcript {
-    /// Decides whether to order the entries by index. Repeated indices are per-client counters and
-    /// cannot be used. The indices of whole operations cannot be used either, because they do not show
-    /// overlaps.
+    /// Decides whether to order the entries by index. Indices that repeat are per-client counters,
+    /// and cannot be used. Indices are also useless if each entry holds both an invocation and its
+    /// completion, because they do not show which operations overlap.
     pub(in crate::external) fn infer_order_by_index(&mut self) {
         if self.dialect.order().is_some() || self.has_spans || !self.has_indices() {
             return;
@@ -76,7 +76,7 @@ impl Transcript {
         ));
     }
 
-    /// Returns whether the file is already in time order, or lacks some times.
+    /// Returns whether the file is already in time order, or has client entries without a time.
     fn is_in_time_order(&self) -> bool {
         let clients = || self.entries.iter().filter(|entry| entry.client().is_some());
         clients().is_sorted_by_key(|entry| entry.moment)
@@ -99,8 +99,8 @@ impl Transcript {
     }
 }
 
-/// Returns whether each run of ascending times has its own clients, as if per-client logs had been
-/// concatenated.
+/// Returns whether each stretch of entries with ascending times has its own set of clients, as if
+/// per-client logs had been concatenated.
 fn is_concatenated(entries: &[Entry]) -> bool {
     let mut earlier_clients: BTreeSet<u64> = BTreeSet::new();
     let mut client_entries = entries

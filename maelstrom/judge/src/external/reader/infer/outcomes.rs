@@ -15,7 +15,7 @@ use crate::history::Kind;
 /// A summary of the `value` field and the answer field in one function's completions.
 #[derive(Clone, Copy, Debug, Default)]
 struct Columns {
-    /// Whether `value` ever differs from the invocation's, and so holds a result.
+    /// Whether `value` ever differs from the invocation's value, and so holds a result.
     has_values: bool,
     /// Whether the answer field may hold anything other than a status word.
     has_answers: bool,
@@ -27,13 +27,13 @@ struct Columns {
 #[derive(Clone, Debug)]
 struct Statuses {
     answers: Answers,
-    /// The functions that ever have a status in this field. For other functions, `nil` in it has no
-    /// meaning.
+    /// The functions that set this field at least once. For any other function, a `nil` status is
+    /// ignored.
     functions: BTreeSet<u32>,
 }
 
 impl Transcript {
-    /// Finds the functions whose answer field is a status, because `value` already holds their results.
+    /// Marks the answer field as a status for each function whose result is already in `value`.
     pub(in crate::external) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
         let mut columns: BTreeMap<u32, Columns> = BTreeMap::new();
         let mut are_words: HashMap<Cell, bool> = HashMap::default();
@@ -78,7 +78,7 @@ impl Transcript {
     }
 
     /// Returns the meaning of every value of a status, flag or error field. Also adds the inferred
-    /// meanings to the dialect's options, and records the first unknown word.
+    /// meanings to the dialect's command-line options, and records the first unrecognized word.
     pub(in crate::external) fn infer_signals(&mut self) -> Signals {
         let (statuses, conditional) = (self.statuses(), self.conditional_functions());
         let (mut signals, mut choices) = (Signals::default(), Vec::new());
@@ -175,8 +175,8 @@ impl Transcript {
             }
         }
         for (name, function) in blank {
-            // Always record a `nil` status for a compare-and-set. It can be rejected, so `nil` does not
-            // prove success if other operations have a status.
+            // Always record a `nil` status for a compare-and-set. A compare-and-set can be
+            // rejected, so `nil` does not prove success if other operations have a status.
             let may_be_refused = is_swap(self.cells.interned(function));
             if let Some(status) = statuses
                 .get_mut(&name)
@@ -189,8 +189,8 @@ impl Transcript {
         statuses
     }
 
-    /// Returns the functions to which a flag such as `swapped` applies: those named like a lock
-    /// acquisition or a compare-and-set, and those for which the flag is ever true.
+    /// Returns the functions to which a flag such as `swapped` applies. A function qualifies if its
+    /// name suggests a lock acquisition or a compare-and-set, or if the flag is ever true for it.
     fn conditional_functions(&self) -> BTreeSet<u32> {
         let (mut seen, mut conditional) = (BTreeSet::new(), BTreeSet::new());
         let has_conditional_name = |function| {

@@ -1,4 +1,4 @@
-//! Examines fields with unknown names for possible meanings.
+//! Looks for possible meanings of unrecognized fields.
 //!
 //! Most such fields are irrelevant. But a field that holds the times, the keys or the responses
 //! determines the verdict, so it must not be silently ignored.
@@ -110,9 +110,9 @@ impl Transcript {
         has_end.then(|| format!("{advice}: name the first one with --field start=NAME"))
     }
 
-    /// Returns a message if an unknown field may be the time. That is suspected if the file is
-    /// grouped by client or by operation, and the field holds numbers or dates that increase for
-    /// each client.
+    /// Returns a message if an unrecognized field may hold the time. A field is a candidate if it
+    /// holds numbers or dates that increase for each client, and the file is grouped by client or
+    /// by operation.
     pub(in crate::external) fn time_field_hint(&self) -> Option<String> {
         if !self.has(&[Field::Other]) || self.entries.iter().any(|it| !it.moment.is_none()) {
             return None;

@@ -11,8 +11,8 @@ use anyhow::{Error, Result, anyhow, bail, ensure};
 
 use super::format::not_a_history;
 
-/// The unsupported compression formats: the magic bytes, the name, and the command that
-/// decompresses them.
+/// The unsupported compression formats, each with its magic bytes, its name and its decompression
+/// command.
 const COMPRESSED: [(&[u8], &str, &str); 5] = [
     (b"\x28\xb5\x2f\xfd", "zstd", "zstd -dc"),
     (b"\xfd7zXZ\0", "xz", "xz -dc"),
@@ -24,8 +24,8 @@ const COMPRESSED: [(&[u8], &str, &str); 5] = [
 /// The number of leading bytes that identify an encoding.
 const MAGIC_BYTES: u64 = 8;
 
-/// The maximum length of a text that [`read_text`] returns, in bytes. Suites, schedules and node
-/// lists are far shorter.
+/// The maximum length of the text that [`read_text`] returns, in bytes. Test suite files, fault
+/// schedules and node lists are far shorter.
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
 /// The maximum number of gzip layers. A download can add a second layer. The limit prevents an endless
@@ -104,7 +104,8 @@ fn decode<'a>(mut from: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dy
     }))
 }
 
-/// Decodes UTF-16 in chunks, so that the size limits on entries and texts also apply to it.
+/// Decodes UTF-16 in chunks, so that the size limits are enforced before the whole file is in
+/// memory.
 struct Utf16<R> {
     source: R,
     unit: fn([u8; 2]) -> u16,

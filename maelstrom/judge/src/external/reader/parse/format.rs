@@ -13,8 +13,8 @@ const MAX_EXCERPT_LENGTH: usize = 40;
 /// The maximum number of lines, such as a title, that may precede the first operation.
 const MAX_TITLE_LINES: usize = 20;
 
-/// Detects the notation from the first operation. Returns it with the offset after any leading
-/// lines of prose. A text without operations counts as the EDN history of an empty run.
+/// Detects the notation from the first operation. Returns the notation and the byte offset just
+/// past any leading lines of prose. A text without operations is treated as an empty EDN history.
 pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     let mut start = 0;
     for line in [""]
@@ -71,7 +71,8 @@ pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     fields.find_map(|(name, value)| Some(format!(".{name}{}", path_to_entries(value)?)))
 }
 
-/// Returns the error for a file that is not a history. It describes the formats that Eddy reads.
+/// Returns the error for a file that is not a history. The message describes the formats that Eddy
+/// reads.
 pub(in crate::external) fn not_a_history(found: &str) -> Error {
     anyhow!(
         "this is not a history: {found}. Eddy reads the invocations and completions of operations as EDN, such as \

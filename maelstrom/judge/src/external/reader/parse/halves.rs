@@ -24,9 +24,9 @@ const STACK_BYTES: usize = 64 << 20;
 
 /// Parses a file of at least `min_bytes` bytes on two threads.
 ///
-/// Returns `None` if the file must be parsed sequentially instead. That is the case if it is
-/// smaller, compressed or in another encoding, or if no line near the middle begins with an entry.
-/// It is also the case for a syntax error, which the sequential parser then reports.
+/// Returns `None` if the file must be parsed sequentially instead. That happens if the file is too
+/// small, compressed or not in UTF-8, or if no line near the middle begins with an entry. It also
+/// happens on a syntax error, which the sequential parser then reports.
 pub(in crate::external) fn read(path: &Path, min_bytes: u64) -> Result<Option<Table>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
@@ -48,7 +48,8 @@ pub(in crate::external) fn read(path: &Path, min_bytes: u64) -> Result<Option<Ta
         let first = first.read(&mut first_half, notation, 0);
         (first, second.map(|second| second.join()))
     });
-    // Both halves must parse, and the split must not be inside a list that belongs to an enclosing map.
+    // Both halves must parse, and the split must not fall inside a wrapper such as
+    // `{"events": […]}`.
     let (Ok((mut table, (end, false))), Ok(Ok(Ok((rest, _))))) = (first, second) else {
         return Ok(None);
     };

@@ -1,5 +1,5 @@
-//! The first stage: parses the bytes of a file into a [`Table`] of names and values, without
-//! interpreting them.
+//! The reader's first stage: parses the bytes of a file into a [`Table`] of names and values,
+//! without interpreting them.
 
 pub(super) mod encoding;
 pub(super) mod format;
@@ -11,14 +11,16 @@ use foldhash::{HashMap, HashSet};
 
 use crate::edn::{Cell, Cells};
 
-/// The number of rows in a block. Blocks are freed as they are applied, so a table adds little to the peak memory.
+/// The number of rows in a block. Each block is freed as soon as its rows have been converted to
+/// entries, so a table adds little to peak memory use.
 const BLOCK_ROWS: usize = 1 << 16;
 
-/// The maps of a file, in file order.
+/// The top-level EDN maps or JSON objects of a file, one per row, in file order.
 #[derive(Debug, Default)]
 pub(in crate::external) struct Table {
     pub cells: Cells,
-    /// The distinct lists of interned field names. Most files have one or two.
+    /// The distinct row shapes. A shape is a list of interned field names. Most files have one or
+    /// two shapes.
     pub shapes: Vec<Vec<u32>>,
     shape_numbers: HashMap<Vec<u32>, u32>,
     pub blocks: Vec<Block>,
@@ -27,10 +29,10 @@ pub(in crate::external) struct Table {
     pub title_lines: u32,
 }
 
-/// Consecutive rows.
+/// A block of consecutive rows.
 #[derive(Debug, Default)]
 pub(in crate::external) struct Block {
-    /// The line and the shape of each row.
+    /// The line number and the shape index of each row.
     rows: Vec<(u32, u32)>,
     values: Vec<Cell>,
 }
@@ -103,7 +105,7 @@ impl Table {
         number
     }
 
-    /// Appends the rows of the rest of the file, which starts after `lines` lines.
+    /// Appends the rows of `rest`, adding `line_offset` to their line numbers.
     fn append(&mut self, rest: Table, lines: u32) {
         let remapping = self.cells.append(&rest.cells);
         let shapes: Vec<u32> = (rest.shapes.iter())

@@ -43,8 +43,8 @@ pub(super) struct Fields {
     pub values: Vec<Cell>,
 }
 
-/// The position of a scanner, and whether it is inside a list of entries that belongs to an
-/// enclosing map: `{"events": [{…}, …], …}`.
+/// The position of a scanner, and whether the scanner is inside a wrapper document such as
+/// `{"events": [{…}, …], …}`.
 pub(super) type Position = (Place, bool);
 
 /// The beginning of a text.
@@ -173,7 +173,7 @@ impl<'t> Scanner<'t> {
         Ok(true)
     }
 
-    /// Enters the value of a field if it is a list of entries, and returns whether it did.
+    /// If the field's value is a list of entries, advances into the list and returns `true`.
     fn try_enter_list(&mut self, field: Field) -> Result<bool, ParseError> {
         let saved_place = self.reader.place;
         if matches!(self.reader.next_token()?, Some(b'[' | b'(')) {
@@ -189,8 +189,9 @@ impl<'t> Scanner<'t> {
         Ok(false)
     }
 
-    /// Returns whether the next map is an entry, rather than a transaction step or an account.
-    /// Inside a field with no known meaning, a function, type or value is sufficient evidence.
+    /// Returns whether the next map is an entry, rather than a transaction step or a bank account.
+    /// If the enclosing field has no known meaning, any function, type or value field in the map is
+    /// sufficient evidence.
     fn is_entry(&mut self, is_function_enough: bool) -> Result<bool, ParseError> {
         let (saved_place, mut cells) = (self.reader.place, Cells::default());
         let map = self.reader.value(&mut cells)?;
@@ -205,7 +206,8 @@ impl<'t> Scanner<'t> {
         }))
     }
 
-    /// Skips the rest of the enclosing map after a list of entries, up to the next such list.
+    /// Skips the rest of the enclosing map after a list of entries, stopping early at another list
+    /// of entries.
     fn skip_rest_of_document(&mut self) -> Result<(), ParseError> {
         let (mut cells, mut names) = (Cells::default(), FieldNames::default());
         while self.name(&mut cells, &mut names, 0)?.is_some() {

@@ -15,8 +15,8 @@ use crate::edn::{Notation, ParseError};
 const CHUNK_BYTES: usize = 1 << 19;
 
 /// The maximum size of a history entry in bytes: one map or object, including the comments before
-/// it. An entry is parsed in memory, where it can take twenty times its size. 64 MiB holds a read
-/// of several million elements.
+/// it. A parsed entry can take twenty times as much memory as its text. 64 MiB is enough for a read
+/// that returns several million elements.
 pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
 /// Parses a file, on two threads if it is large.
@@ -27,7 +27,7 @@ pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
     }
 }
 
-/// Parses UTF-8 text. If `notation` is `None`, it is detected.
+/// Parses UTF-8 text. Detects the notation if `notation` is `None`.
 pub(in crate::external) fn parse(
     notation: Option<Notation>,
     source: &mut dyn Read,
@@ -133,8 +133,9 @@ impl Chunks {
     }
 }
 
-/// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. A syntax error in a
-/// long file looks the same to the reader, so the message includes the parser's error.
+/// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. The reader cannot
+/// distinguish this case from a syntax error in a long file, so the message includes the parser's
+/// error.
 fn too_long(bytes: &[u8], line: u32, parse_error: Option<ParseError>) -> anyhow::Error {
     let blank = bytes.len() - bytes.trim_ascii_start().len();
     let limit = MAX_ENTRY_BYTES >> 20;

@@ -1,4 +1,4 @@
-//! The oracle for banks, which checks a condition on each read.
+//! The brute-force oracle for the bank model. It checks the accounts and balances of each read.
 
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;

@@ -1,4 +1,4 @@
-//! The oracles for eventually consistent counters and sets, which check a condition on the final reads.
+//! The brute-force oracles for eventually consistent counters and sets. They check the final reads.
 
 use super::objects::Step;
 use super::{Span, any_execution};
@@ -21,7 +21,7 @@ fn result_of(read: &Step) -> &[i64] {
     read.result.as_deref().unwrap()
 }
 
-/// Returns the reads of a counter that began after its last addition.
+/// Returns the reads that began after the counter's last update.
 pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     reads(steps, key)
         .filter(move |read| updates(steps, key).all(|it| it.span.end < read.span.start))
@@ -48,8 +48,8 @@ pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
     )
 }
 
-/// Requires that reads show only added elements, and that the last read shows every element that
-/// was acknowledged or read before it began.
+/// Requires that reads return only added elements. The last read must also return every element
+/// that was acknowledged or observed before that read began.
 pub(super) fn set(steps: &[Step]) -> Verdict {
     let is_valid_for_key = |key| {
         let was_added = |element: &i64, read: &Step| {
@@ -73,7 +73,8 @@ pub(super) fn set(steps: &[Step]) -> Verdict {
     Verdict::from_valid((0..2).all(is_valid_for_key))
 }
 
-/// Returns whether a set was read. For eventual consistency, the last read must also be nonempty.
+/// Returns whether the history has a successful read of the set. For eventual consistency, the last
+/// read must also be nonempty.
 pub(super) fn is_set_tested(steps: &[Step], key: usize, is_eventual: bool) -> bool {
     let last = reads(steps, key).last();
     last.is_some_and(|read| !is_eventual || !result_of(read).is_empty())

@@ -1,5 +1,5 @@
-//! The oracle for logs. It follows the manual's definition: agreement on each log's content,
-//! causality, order within each process, and delivery.
+//! The brute-force oracle for Kafka-style logs. It checks the properties that Eddy's documentation
+//! lists: agreement on each log's content, causality, order within each process, and delivery.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -16,7 +16,7 @@ struct Record {
     message: usize,
 }
 
-/// An operation that sends a message, polls, does both, or assigns logs.
+/// An operation that sends a message, polls, does both, or assigns logs to its consumer.
 #[derive(Clone)]
 struct Operation {
     span: Span,
@@ -27,7 +27,7 @@ struct Operation {
 
 #[derive(Clone, Copy)]
 struct Assignment {
-    /// The number of keys, from key 0.
+    /// The logs with the keys `0..key_count` are assigned.
     keys: usize,
     seeks: bool,
 }
@@ -51,7 +51,8 @@ impl Operation {
             .is_some_and(|sent| (sent.key, sent.message) == (record.key, record.message))
     }
 
-    /// Returns `:f` and `:value`. With `lists_empty_logs`, a poll also lists the logs that have nothing new.
+    /// Formats the `:f` and `:value` fields. If `lists_empty_logs` is true, a poll also lists the
+    /// logs that have no new messages.
     fn fields(&self, kind: Kind, lists_empty_logs: bool) -> String {
         if let Some(Assignment { keys, seeks }) = self.assignment {
             let keys = Vec::from_iter(0..keys);
@@ -179,7 +180,8 @@ impl Logs<'_> {
         })
     }
 
-    /// Returns whether some order that respects real time sends every message before it is polled.
+    /// Returns whether the operations have an order that respects real time, and in which every
+    /// message is sent before it is polled.
     fn are_causal(&self) -> bool {
         let spans: Vec<Span> = self.operations.iter().map(|it| it.span).collect();
         any_execution(
@@ -195,8 +197,8 @@ impl Logs<'_> {
         )
     }
 
-    /// Returns whether each send has a higher offset than its process's earlier acknowledged sends
-    /// to that log.
+    /// Returns whether each process's sends to a log have increasing offsets. A send is compared
+    /// only with earlier sends that were acknowledged.
     fn sends_ascend(&self) -> bool {
         let offset = |it: &Operation| {
             Some(
@@ -253,9 +255,9 @@ impl Logs<'_> {
             .all(|record| polled().any(|it| it == *record))
     }
 
-    /// Returns whether a process has caught up with every send before its last assignment. This is
-    /// required only if that assignment rewound its logs and the process ends with three empty
-    /// polls.
+    /// Returns whether a process has polled past every message that was sent before the process's
+    /// last `assign` operation. This is required only if that operation rewound the logs and the
+    /// process ends with three empty polls.
     fn has_caught_up(&self, process: usize) -> bool {
         let own_operations = Vec::from_iter(
             self.operations

@@ -1,4 +1,5 @@
-//! Compares the checkers with brute-force oracles, written from the definitions, on small random histories.
+//! Compares the checkers with brute-force oracles on small random histories. Each oracle is a
+//! direct translation of a model's definition.
 //!
 //! Every model in the catalog is run with every consistency model and every option that it accepts.
 //! `ORACLE_CASES` sets the number of additional random histories per model. Every case has its own
@@ -21,7 +22,7 @@ use crate::check::tests::cases;
 use crate::external::models::{Checker, Keys, MODELS, NamedModel, Options};
 use crate::history::{Kind, Transcript};
 
-/// When an operation ran and how it ended.
+/// The process, time interval and outcome of an operation.
 #[derive(Clone, Copy, Debug)]
 struct Span {
     process: usize,
@@ -68,7 +69,8 @@ fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
     spans
 }
 
-/// Returns a history in EDN. `fields` returns `:f` and `:value` of an operation's invocation or completion.
+/// Returns a history in EDN. The closure `fields` formats the `:f` and `:value` fields of an
+/// operation's invocation or completion.
 fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     let mut lines = BTreeMap::new();
     for (operation, span) in spans.iter().enumerate() {
@@ -92,8 +94,8 @@ fn keyed(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
     }
 }
 
-/// Returns whether `accepts` holds for some order of the items that respects `precedes`. Each item in `items[..placed]`
-/// keeps its place.
+/// Returns whether `accepts` holds for some order of the items that respects `precedes`. The items
+/// in `items[..fixed_count]` are not moved.
 fn any_order(
     items: &mut [usize],
     placed: usize,
@@ -140,11 +142,11 @@ fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
     })
 }
 
-/// A history and the verdict that it must get by definition.
+/// A history and its expected verdict.
 struct Case {
     text: String,
     verdict: Verdict,
-    /// Whether the manual also allows an unknown verdict.
+    /// Whether the documentation also allows an unknown verdict.
     may_be_unknown: bool,
 }
 

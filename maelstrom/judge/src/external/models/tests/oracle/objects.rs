@@ -12,7 +12,7 @@ use crate::check::Verdict;
 use crate::external::models::{CasReturns, Keys, Options};
 use crate::history::Kind;
 
-/// Returns the functions of a model. A function that is listed twice is twice as likely.
+/// Returns the functions of a model. A function that is listed twice is sampled twice as often.
 pub(super) fn functions(model: &str) -> Option<&'static [&'static str]> {
     Some(match model {
         "register" => &["write", "write", "read", "read", "cas"],
@@ -92,7 +92,8 @@ impl ConfiguredModel<'_> {
         self.model.ends_with("register")
     }
 
-    /// Returns whether a compare-and-set returns the register's value, and therefore never fails.
+    /// Returns whether a compare-and-set returns the register's value instead of reporting a failed
+    /// comparison.
     fn cas_returns_values(&self) -> bool {
         matches!(
             self.options.cas_returns,
@@ -321,7 +322,8 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     if names.is_empty() {
         names.push("linearizable");
     }
-    // Generate unique values if a transactional model is checked, because those models require them.
+    // Transactional consistency models require unique values, so generate unique values if one of
+    // those models is checked.
     let as_transactions =
         configured.is_register() && names.iter().any(|name| !Definition::of(name).is_exact);
     let operations = configured.generate(as_transactions || rng.random_bool(0.6), rng);

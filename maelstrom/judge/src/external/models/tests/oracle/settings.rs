@@ -39,7 +39,7 @@ const OPTIONS: [Setter; 13] = [
     |_, it| it.numbers_as_text = true,
 ];
 
-/// The consistency models that have a dedicated checker for objects.
+/// The consistency models for which non-transactional objects have a dedicated checker.
 const OBJECT_CONSISTENCIES: [&str; 4] = ["linearizable", "sequential", "serializable", "eventual"];
 
 static NAMES: LazyLock<Vec<&str>> = LazyLock::new(consistency_names);
@@ -56,7 +56,7 @@ pub(super) fn describe(options: &Options<'_>) -> String {
         cas_returns,
         numbers_as_text,
         verdicts_only,
-        // `--strict` only turns verdicts into unknown, and the tests in `forms` cover it.
+        // `--strict` only turns verdicts into unknown, and the tests in module `forms` cover it.
         strict: _,
         on_key: _,
         on_search: _,
@@ -67,8 +67,8 @@ pub(super) fn describe(options: &Options<'_>) -> String {
     )
 }
 
-/// Returns every consistency model, including the default, first combined with each supported option and
-/// then without options.
+/// Returns the option sets to test. Each consistency model, including the default, appears once
+/// with each supported option, and once with no other option.
 pub(super) fn combinations(model: &NamedModel) -> Vec<Options<'static>> {
     let mut combinations = Vec::new();
     for name in NAMES.iter().map(Some).chain([None]) {

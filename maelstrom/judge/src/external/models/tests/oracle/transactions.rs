@@ -28,7 +28,7 @@ pub(super) struct Txns {
     pub steps: Vec<Vec<Step>>,
 }
 
-/// A read that reflects the first `versions` writers of a key in the commit order.
+/// A read that observes the first `version_count` writers of its key, in commit order.
 struct Read {
     txn: usize,
     step: usize,
@@ -82,7 +82,7 @@ impl Relation {
 }
 
 impl Txns {
-    /// Returns what the first `steps` steps of a transaction write to a key.
+    /// Returns the values that a transaction writes to `key` in its first `step_count` steps.
     fn written(&self, txn: usize, key: usize, steps: usize) -> Vec<usize> {
         let writes = self.steps[txn]
             .iter()
@@ -103,7 +103,8 @@ impl Txns {
             .collect()
     }
 
-    /// Returns the value of a key after the writes of `writers`, followed by the writes in `own`.
+    /// Returns the value of a key after the writes of `writers`, followed by the values in
+    /// `own_writes`.
     fn value(&self, writers: &[usize], key: usize, own: &[usize]) -> Vec<usize> {
         let written = writers
             .iter()
@@ -185,7 +186,7 @@ impl Txns {
         })
     }
 
-    /// Returns whether some commit order satisfies the consistency model of this name.
+    /// Returns whether some commit order satisfies the named consistency model.
     pub fn holds(&self, name: &str) -> bool {
         let name = definition(name);
         any_execution(
@@ -226,7 +227,7 @@ impl Txns {
         let commit = Relation::of(order, |a, b| {
             order.iter().find(|it| [a, b].contains(it)) == Some(&a)
         });
-        // The dependencies that arise from the first `steps` steps of each transaction.
+        // The dependencies that arise from the first `step_count` steps of each transaction.
         let wr_until = |steps: usize| {
             Relation::of(order, |a, b| {
                 reads
@@ -239,6 +240,8 @@ impl Txns {
                 |a, b| (0..3).any(|key| writers[key].contains(&a) && self.writes(b, key, steps));
             Relation::of(order, |a, b| commit.has(a, b) && conflict(a, b))
         };
+        // As in the literature, `wr`, `ww` and `rw` are the write-read, write-write and read-write
+        // dependencies, and `so` is the session order.
         let (wr, ww) = (wr_until(usize::MAX), ww_until(usize::MAX));
         let rw = Relation::of(order, |a, b| {
             reads
@@ -365,8 +368,8 @@ impl Txns {
     }
 }
 
-/// Resolves an alias to the name that the oracle uses. In the list of names, each alias follows its
-/// model.
+/// Resolves an alias to the name that the oracle uses. This relies on `model_names` listing each
+/// alias after its canonical name.
 pub(super) fn definition(name: &str) -> &'static str {
     let is_alias = |name: &str| {
         name.contains("PL-")

@@ -5,8 +5,8 @@ use crate::edn::Cell;
 use crate::history::Kind;
 
 impl Draft {
-    /// Returns the type of the entry. [`outcome`](super::super::outcome) later refines it with the
-    /// status fields.
+    /// Returns the type of the entry. Module [`outcome`](super::super::outcome) later refines the
+    /// type from the status fields.
     pub(super) fn kind(&mut self, transcript: &mut Transcript) -> Result<Option<Kind>, String> {
         let (resolved, cell) = (self.resolved_field(Field::Kind), self.take(Field::Kind));
         let found = match transcript.kind(cell) {
@@ -38,11 +38,12 @@ impl Draft {
             .max()
     }
 
-    /// Derives the type from a status or a success flag. Either marks a completion, unless the
-    /// status means "invoked".
+    /// Derives the type from a status or a success flag. An entry with either field is a
+    /// completion, unless the status means "invoked".
     fn kind_by_status(&self, transcript: &mut Transcript) -> Option<Kind> {
         let status = self.at(Field::Status);
-        // In an entry for a whole operation, 0 is a status code and not an invocation.
+        // If the entry has a start time, a status of 0 is a status code, and does not mark an
+        // invocation.
         let is_code =
             transcript.cells.as_name(status).is_none() && !self.at(Field::Start).is_absent();
         match transcript.kind(status) {
@@ -54,7 +55,7 @@ impl Draft {
 }
 
 impl Transcript {
-    /// Looks up the entry type that a cell spells, with a cache.
+    /// Returns the entry type that a cell denotes. The results are cached.
     fn kind(&mut self, cell: Cell) -> Option<Kind> {
         if let Some((_, kind)) = self.kinds.iter().find(|(cached, _)| *cached == cell) {
             return *kind;

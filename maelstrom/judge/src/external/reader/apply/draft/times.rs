@@ -1,4 +1,5 @@
-//! Reads the times of an entry: one timestamp, or the start and the end of a whole operation.
+//! Reads the times of an entry. An entry has either one timestamp, or both the start time and the
+//! end time of an operation.
 
 use super::{Draft, Field, Moment, ResolvedField, Transcript};
 use crate::external::reader::time::Stamp;
@@ -35,7 +36,7 @@ impl Draft {
         }
     }
 
-    /// Takes the time of an invocation or a completion.
+    /// Removes and returns the time of an invocation or a completion.
     pub(super) fn moment(&mut self, transcript: &mut Transcript) -> Result<Moment, String> {
         transcript.time_name = transcript
             .time_name
@@ -44,7 +45,8 @@ impl Draft {
         Ok(stamp.map_or(Moment::NONE, |stamp| transcript.times.moment(stamp)))
     }
 
-    /// Takes the start time of a whole operation, and its end time if it has one.
+    /// Removes and returns the start time and, if present, the end time of a single-entry
+    /// operation.
     pub(super) fn span(
         &mut self,
         transcript: &mut Transcript,
