@@ -83,7 +83,7 @@ pub(in crate::external) struct Level {
 
 impl Level {
     /// Returns the model with this name or alias.
-    pub fn named(name: &str) -> Option<Level> {
+    pub fn from_name(name: &str) -> Option<Level> {
         let name = model::named(name)?.name;
         let implied_elle_model = match name {
             "linearizable" => "strong-serializable",
@@ -146,10 +146,10 @@ impl Level {
     /// Returns a stronger model that is cheaper to check, because its real-time constraint fixes
     /// most of the commit order. Returns `None` if `self` already respects real time, or can be
     /// checked without backtracking.
-    pub fn easier_stronger_level(self) -> Option<Level> {
+    pub fn cheaper_stronger_level(self) -> Option<Level> {
         use Rule::*;
-        Level::named(match self.rule {
-            _ if self.has_real_time() => return None,
+        Level::from_name(match self.rule {
+            _ if self.respects_real_time() => return None,
             Serial | UpdateSerial => "strong-serializable",
             CursorStability | MonotonicView | MonotonicSnapshot | UpdateAtomic
             | ParallelSnapshot | Prefix | Snapshot => "strong-snapshot-isolation",
@@ -158,12 +158,12 @@ impl Level {
     }
 
     /// Returns whether the commit order must respect real time.
-    pub fn has_real_time(self) -> bool {
+    pub fn respects_real_time(self) -> bool {
         self.order == Realtime
     }
 
     /// Returns whether the commit order must respect session order but not real-time order.
-    pub fn has_sessions(self) -> bool {
+    pub fn respects_session_order(self) -> bool {
         self.order == Process
     }
 

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::level::Rule;
-use super::observed::{Observed, Obstacle, Read, Write, Writes};
+use super::observed::{Observations, PrecheckError, Read, Write, Writes};
 use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::{Key, Mop};
 use crate::edn::Value;
@@ -20,37 +20,38 @@ struct LongestRead<'h> {
     appends: Vec<(Write, u32)>,
 }
 
-struct Lists<'a, 'h> {
+struct ListReadResolver<'a, 'h> {
     writes: &'a Writes<'a, 'h>,
-    initial: &'a [Value],
+    initial_elements: &'a [Value],
     /// For each key, whether a read may return elements that failed transactions appended.
     may_be_dirty: Vec<bool>,
 }
 
-/// Fills in `observed.reads` and `observed.versions` for a list-append history.
-pub(super) fn read(
-    observed: &mut Observed,
+/// Fills in `observations.reads` and `observations.versions` for a list-append history.
+pub(super) fn resolve_reads(
+    observations: &mut Observations,
     writes: &Writes<'_, '_>,
     rule: Rule,
     initial: &Value,
-) -> Result<(), Obstacle> {
+) -> Result<(), PrecheckError> {
     let txns = writes.txns;
-    let mut lists = Lists {
+    let mut resolver = ListReadResolver {
         writes,
-        initial: as_list(initial).ok_or_else(|| {
-            Obstacle::Malformed(format!("--initial must be a list here, not {initial}"))
+        initial_elements: as_list(initial).ok_or_else(|| {
+            PrecheckError::Malformed(format!("--initial must be a list here, not {initial}"))
         })?,
         may_be_dirty: vec![false; txns.keys.len()],
     };
     if rule == Rule::Uncommitted {
-        let failed = txns.all.iter().filter(|txn| txn.is_failed());
-        for (_, append) in failed.flat_map(|txn| txn.writes()) {
-            lists.may_be_dirty[append.key as usize] = true;
+        let failed_txns = txns.all.iter().filter(|txn| txn.is_failed());
+        for (_, append) in failed_txns.flat_map(|txn| txn.writes()) {
+            resolver.may_be_dirty[append.key as usize] = true;
         }
     }
-    let repeated = writes.repeated().min();
-    observed.ambiguity = repeated.map(|(key, element)| writes.ambiguity(key, element));
-    let ambiguous_keys: BTreeSet<Key> = writes.repeated().map(|(key, _)| key).collect();
+    let repeated_write = writes.repeated_values().min();
+    observations.ambiguity =
+        repeated_write.map(|(key, element)| writes.ambiguity_message(key, element));
+    let ambiguous_keys: BTreeSet<Key> = writes.repeated_values().map(|(key, _)| key).collect();
 
     let mut longest = vec![LongestRead::default(); txns.keys.len()];
     for (reader, txn) in txns.ok() {
@@ -58,11 +59,11 @@ pub(super) fn read(
             .reads()
             .filter(|(_, mop)| !ambiguous_keys.contains(&mop.key))
         {
-            let elements = lists.elements(reader, mop)?;
+            let elements = resolver.checked_elements(reader, mop)?;
             let longest = &mut longest[mop.key as usize];
             if elements.iter().zip(&*longest.elements).any(|(a, b)| a != b) {
-                let other = txns.all[longest.reader].operation.index;
-                let detail = format!("and disagrees with operation {other} about the order");
+                let other_index = txns.all[longest.reader].operation.index;
+                let detail = format!("and disagrees with operation {other_index} about the order");
                 return Err(writes.anomaly("incompatible-order", reader, mop.key, &detail));
             }
             if elements.len() > longest.elements.len() {
@@ -71,11 +72,11 @@ pub(super) fn read(
         }
     }
     for (key, longest) in (0..).zip(&mut longest) {
-        let versions = lists.resolve(key, longest)?;
+        let versions = resolver.resolve_appends(key, longest)?;
         for writer in &versions {
-            observed.is_committed[*writer] = true;
+            observations.is_committed[*writer] = true;
         }
-        observed.versions[key as usize] = versions;
+        observations.versions[key as usize] = versions;
     }
 
     // For each key, the last transaction that appended to it, and that transaction's number of
@@ -83,28 +84,29 @@ pub(super) fn read(
     let mut own_appends: Vec<Option<(Node, u32)>> = vec![None; txns.keys.len()];
     let mut reads = Vec::new();
     for (node, txn) in txns.all.iter().enumerate() {
-        let is_constrained = txn.is_ok() && rule != Rule::Uncommitted;
-        for (step, mop) in (0..).zip(&txn.mops).filter(|_| is_constrained) {
+        let has_constrained_reads = txn.is_ok() && rule != Rule::Uncommitted;
+        for (mop_index, mop) in (0..).zip(&txn.mops).filter(|_| has_constrained_reads) {
             let own_appends = &mut own_appends[mop.key as usize];
-            let appended = own_appends
+            let own_append_count = own_appends
                 .filter(|(txn, _)| *txn == node)
                 .map_or(0, |entry| entry.1);
             if !mop.is_read {
-                *own_appends = Some((node, appended + 1));
+                *own_appends = Some((node, own_append_count + 1));
             } else if !ambiguous_keys.contains(&mop.key) {
-                let length = as_list(mop.value).map_or(0, <[_]>::len) - lists.initial.len();
+                let length =
+                    as_list(mop.value).map_or(0, <[_]>::len) - resolver.initial_elements.len();
                 let read_appends = &longest[mop.key as usize].appends[..length];
                 let last_foreign_append =
-                    lists.last_foreign_append(node, mop.key, read_appends, appended)?;
+                    resolver.last_foreign_append(node, mop.key, read_appends, own_append_count)?;
                 reads.push(Read {
                     key: mop.key,
-                    step,
+                    mop_index,
                     source: last_foreign_append.map(|(append, _)| append.txn),
-                    versions: last_foreign_append.map_or(0, |(_, versions)| versions),
+                    version_count: last_foreign_append.map_or(0, |(_, versions)| versions),
                 });
             }
         }
-        observed.reads.push(reads.drain(..));
+        observations.reads.push(reads.drain(..));
     }
     Ok(())
 }
@@ -113,42 +115,50 @@ fn as_list(value: &Value) -> Option<&[Value]> {
     value.as_seq().or(value.is_nil().then_some(&[]))
 }
 
-impl<'h> Lists<'_, 'h> {
+impl<'h> ListReadResolver<'_, 'h> {
     /// Returns the elements of a read, without the initial elements and any dirty elements that the
     /// model allows.
-    fn elements(&self, reader: Node, read: &Mop<'h>) -> Result<Cow<'h, [Value]>, Obstacle> {
+    fn checked_elements(
+        &self,
+        reader: Node,
+        read: &Mop<'h>,
+    ) -> Result<Cow<'h, [Value]>, PrecheckError> {
         let (writes, key) = (self.writes, read.key);
         let Some(elements) = as_list(read.value) else {
             let index = writes.txns.all[reader].operation.index;
             let reason = format!("operation {index} read {}, which is not a list", read.value);
-            return Err(Obstacle::Malformed(reason));
+            return Err(PrecheckError::Malformed(reason));
         };
-        let Some(elements) = elements.strip_prefix(self.initial) else {
+        let Some(elements) = elements.strip_prefix(self.initial_elements) else {
             let detail = "and did not see its initial elements";
             return Err(writes.anomaly("incompatible-order", reader, key, detail));
         };
         if !self.may_be_dirty[key as usize] {
             return Ok(elements.into());
         }
-        let (mut committed, mut dirty) = (Vec::new(), BTreeSet::new());
+        let (mut committed_elements, mut dirty_elements) = (Vec::new(), BTreeSet::new());
         for element in elements {
-            let append = writes.of(key, element);
+            let append = writes.get(key, element);
             if !append.is_some_and(|append| writes.has_failed(append)) {
-                committed.push(element.clone());
-            } else if !dirty.insert(element) {
+                committed_elements.push(element.clone());
+            } else if !dirty_elements.insert(element) {
                 return Err(self.duplicate_anomaly(reader, key, element));
             }
         }
-        Ok(committed.into())
+        Ok(committed_elements.into())
     }
 
     /// Finds the append of each element, and returns the transactions in the order of their appends.
-    fn resolve(&self, key: Key, longest: &mut LongestRead<'_>) -> Result<Vec<Node>, Obstacle> {
+    fn resolve_appends(
+        &self,
+        key: Key,
+        longest: &mut LongestRead<'_>,
+    ) -> Result<Vec<Node>, PrecheckError> {
         let (writes, reader) = (self.writes, longest.reader);
         let (mut versions, mut seen) = (Vec::new(), BTreeSet::new());
         for element in &*longest.elements {
-            let Some(append) = writes.of(key, element) else {
-                return Err(writes.unwritten(reader, key, element));
+            let Some(append) = writes.get(key, element) else {
+                return Err(writes.unwritten_value_anomaly(reader, key, element));
             };
             if writes.has_failed(append) {
                 writes.require_installed(reader, key, append)?;
@@ -181,15 +191,15 @@ impl<'h> Lists<'_, 'h> {
         reader: Node,
         key: Key,
         read_appends: &[(Write, u32)],
-        appended: u32,
-    ) -> Result<Option<(Write, u32)>, Obstacle> {
+        own_append_count: u32,
+    ) -> Result<Option<(Write, u32)>, PrecheckError> {
         let is_own_append =
-            |(last, _): &(Write, u32)| (last.txn, last.ordinal + 1) == (reader, appended);
-        if appended > 0 && !read_appends.last().is_some_and(is_own_append) {
+            |(last, _): &(Write, u32)| (last.txn, last.ordinal + 1) == (reader, own_append_count);
+        if own_append_count > 0 && !read_appends.last().is_some_and(is_own_append) {
             let detail = "and did not see its own appends at the end";
             return Err(self.writes.anomaly("internal", reader, key, detail));
         }
-        let last_foreign_append = read_appends[..read_appends.len() - appended as usize]
+        let last_foreign_append = read_appends[..read_appends.len() - own_append_count as usize]
             .last()
             .copied();
         if let Some((append, _)) = last_foreign_append {
@@ -198,7 +208,7 @@ impl<'h> Lists<'_, 'h> {
         Ok(last_foreign_append)
     }
 
-    fn duplicate_anomaly(&self, reader: Node, key: Key, element: &Value) -> Obstacle {
+    fn duplicate_anomaly(&self, reader: Node, key: Key, element: &Value) -> PrecheckError {
         let detail = format!("and saw {element} twice");
         self.writes
             .anomaly("duplicate-elements", reader, key, &detail)

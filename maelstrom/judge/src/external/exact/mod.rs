@@ -25,7 +25,7 @@ mod rules;
 
 use std::collections::BTreeSet;
 
-use self::observed::{Observed, Obstacle};
+use self::observed::{Observations, PrecheckError};
 use self::precedence::{Precedence, Refutation};
 use self::rules::{Prefix, Violation};
 use crate::check::Finding;
@@ -41,7 +41,7 @@ use crate::history::History;
 pub(in crate::external) use self::level::Level;
 
 /// The maximum number of transactions, and of reads, that an explanation lists.
-const MAX_LISTED: usize = 12;
+const MAX_LISTED_ITEMS: usize = 12;
 
 /// The result of a search.
 #[derive(Debug)]
@@ -60,7 +60,7 @@ pub(in crate::external) enum Decision {
 pub(in crate::external) struct Search<'h> {
     txns: Transactions<'h>,
     level: Level,
-    observed: Observed,
+    observations: Observations,
     precedence: Precedence,
     prefix: Prefix,
     /// Every violation so far. `precedence` refers to violations by their index in this list.
@@ -75,30 +75,31 @@ impl<'h> Search<'h> {
     /// Returns `Err` with the final decision if no search is needed.
     pub fn new(
         history: &'h History,
-        data: DataType,
+        data_type: DataType,
         mut level: Level,
         initial: &Value,
     ) -> Result<Search<'h>, Decision> {
-        let write = match data {
+        let write_name = match data_type {
             DataType::List => "append",
             DataType::Register => "w",
         };
-        let txns = Transactions::parse(history, write).map_err(Decision::Unknown)?;
+        let txns = Transactions::parse(history, write_name).map_err(Decision::Unknown)?;
         if level.order == Order::Realtime && !txns.have_invocations() {
             level.order = Order::Process;
         }
-        let observed =
-            Observed::of(&txns, data, level, initial).map_err(|obstacle| match obstacle {
-                Obstacle::Malformed(reason) => Decision::Unknown(reason),
-                Obstacle::Anomaly(finding) => Decision::Violated(finding),
+        let observations =
+            Observations::new(&txns, data_type, level, initial).map_err(|error| match error {
+                PrecheckError::Malformed(reason) => Decision::Unknown(reason),
+                PrecheckError::Anomaly(finding) => Decision::Violated(finding),
             })?;
-        let precedence = Precedence::new(observed.nodes(), &observed.fixed_edges(level))
-            .map_err(|cycle| Decision::Violated(no_order_finding(&txns, level, cycle, &[])))?;
+        let precedence =
+            Precedence::new(observations.node_count(), &observations.fixed_edges(level))
+                .map_err(|cycle| Decision::Violated(no_order_finding(&txns, level, cycle, &[])))?;
         Ok(Search {
-            prefix: Prefix::new(&observed),
+            prefix: Prefix::new(&observations),
             txns,
             level,
-            observed,
+            observations,
             precedence,
             violations: Vec::new(),
         })
@@ -106,45 +107,51 @@ impl<'h> Search<'h> {
 
     /// Returns whether each value is written to a key at most once, as Elle's method assumes.
     pub fn has_unique_writes(&self) -> bool {
-        self.observed.has_unique_writes
+        self.observations.has_unique_writes
     }
 
     /// Continues the search until it has taken a total of `step_budget` steps. A step visits one
     /// edge or one read.
-    pub fn run(&mut self, steps: usize) -> Decision {
-        while let Some(node) = self.precedence.at(self.prefix.len()) {
-            if self.precedence.steps + self.prefix.steps > steps {
-                return self.unless_ambiguous(Decision::OutOfSteps);
+    pub fn run(&mut self, step_budget: usize) -> Decision {
+        while let Some(node) = self.precedence.node_at(self.prefix.len()) {
+            if self.precedence.steps + self.prefix.steps > step_budget {
+                return self.unknown_if_ambiguous(Decision::OutOfSteps);
             }
-            let Some(violation) = self.prefix.violation(node, &self.observed, self.level.rule)
+            let Some(violation) =
+                self.prefix
+                    .find_violation(node, &self.observations, self.level.rule)
             else {
-                self.prefix.push(node, &self.observed);
+                self.prefix.push(node, &self.observations);
                 continue;
             };
-            let swapped = self
+            let swap_result = self
                 .precedence
-                .swap_one(&violation.pairs, self.violations.len());
+                .swap_one_pair(&violation.pairs, self.violations.len());
             self.violations.push(violation);
-            if let Err(refutation) = swapped {
+            if let Err(refutation) = swap_result {
                 return Decision::Violated(self.explain(refutation));
             }
-            let unchanged = self.precedence.take_unchanged();
-            self.prefix.truncate(unchanged, &self.observed);
+            let unchanged_len = self.precedence.take_unchanged_prefix_len();
+            self.prefix.truncate(unchanged_len, &self.observations);
         }
-        self.unless_ambiguous(Decision::Holds)
+        self.unknown_if_ambiguous(Decision::Holds)
     }
 
     /// Returns `decision`, or `Unknown` if some reads are ambiguous. The search skips such reads,
     /// so it can refute the history but not confirm it.
-    fn unless_ambiguous(&self, decision: Decision) -> Decision {
-        let ambiguity = self.observed.ambiguity.clone();
+    fn unknown_if_ambiguous(&self, decision: Decision) -> Decision {
+        let ambiguity = self.observations.ambiguity.clone();
         ambiguity.map_or(decision, Decision::Unknown)
     }
 
     fn explain(&self, refutation: Refutation) -> Finding {
         let index = |node: Node| self.txns.all[node].operation.index;
         let (mut nodes, mut reads) = (refutation.nodes, Vec::new());
-        for violation in refutation.reasons.iter().map(|at| &self.violations[*at]) {
+        for violation in refutation
+            .violation_indices
+            .iter()
+            .map(|violation_index| &self.violations[*violation_index])
+        {
             let Violation {
                 reader,
                 read,
@@ -164,7 +171,7 @@ impl<'h> Search<'h> {
                 self.txns.keys[read.key as usize].words(),
                 index(missed),
             );
-            if reads.len() < MAX_LISTED && !reads.contains(&text) {
+            if reads.len() < MAX_LISTED_ITEMS && !reads.contains(&text) {
                 reads.push(text);
             }
         }
@@ -185,18 +192,18 @@ fn no_order_finding(
         .filter_map(|node| Some(txns.all.get(node)?.operation))
         .collect();
     let lines = operations.iter().map(|operation| {
-        let steps = in_words(&operation.value);
+        let micro_ops = in_words(&operation.value);
         let (index, process) = (operation.index, operation.process);
-        format!("operation {index} (process {process}): {steps}")
+        format!("operation {index} (process {process}): {micro_ops}")
     });
     let mut text = format!(
         "no order of these transactions satisfies {}:{}",
         level.name,
-        indented(lines, MAX_LISTED)
+        indented(lines, MAX_LISTED_ITEMS)
     );
     if !reads.is_empty() {
         text += "\nEvery order contradicts one of these reads:";
-        text += &indented(reads.iter(), MAX_LISTED);
+        text += &indented(reads.iter(), MAX_LISTED_ITEMS);
     }
     let indices: Vec<usize> = operations.iter().map(|operation| operation.index).collect();
     Finding::new("no-valid-order", text, indices)

@@ -32,7 +32,7 @@ struct Proof {
     /// The edges that are direct premises.
     edges: Vec<EdgeId>,
     /// The indices of the violations that are direct premises.
-    reasons: Vec<usize>,
+    violation_indices: Vec<usize>,
 }
 
 /// An edge that the search added.
@@ -46,7 +46,7 @@ struct AddedEdge {
 /// The nodes and violations that together rule out every order.
 pub(super) struct Refutation {
     pub nodes: Vec<Node>,
-    pub reasons: BTreeSet<usize>,
+    pub violation_indices: BTreeSet<usize>,
 }
 
 pub(super) struct Precedence {
@@ -55,11 +55,12 @@ pub(super) struct Precedence {
     edges: Vec<Edge>,
     /// For each node, the head of the linked list of its incoming edges.
     incoming: Vec<EdgeId>,
-    /// The number of fixed edges, which come first in `edges`. `added` describes the remaining edges.
-    fixed: usize,
-    added: Vec<AddedEdge>,
-    /// The length of the order's prefix that is unchanged since the last call to `take_unchanged`.
-    unchanged: usize,
+    /// The number of fixed edges, which come first in `edges`. `added_edges` describes the
+    /// remaining edges.
+    fixed_edge_count: usize,
+    added_edges: Vec<AddedEdge>,
+    /// The length of the order's prefix that is unchanged since the last call to `take_unchanged_prefix_len`.
+    unchanged_prefix_len: usize,
     /// During a traversal, the edge by which each node was reached.
     reached_by: Vec<EdgeId>,
     /// The work so far, in edges and positions visited.
@@ -72,58 +73,58 @@ impl Precedence {
     /// # Errors
     ///
     /// Returns the nodes of a cycle if the edges contain one.
-    pub fn new(nodes: usize, edges: &[(Node, Node)]) -> Result<Precedence, Vec<Node>> {
+    pub fn new(node_count: usize, edges: &[(Node, Node)]) -> Result<Precedence, Vec<Node>> {
         const UNSEEN: u32 = u32::MAX;
         const ON_PATH: u32 = u32::MAX - 1;
-        let mut this = Precedence {
-            order: Vec::with_capacity(nodes),
-            positions: vec![UNSEEN; nodes],
+        let mut precedence = Precedence {
+            order: Vec::with_capacity(node_count),
+            positions: vec![UNSEEN; node_count],
             edges: Vec::with_capacity(edges.len()),
-            incoming: vec![NO_EDGE; nodes],
-            fixed: edges.len(),
-            added: Vec::new(),
-            unchanged: nodes,
-            reached_by: vec![NO_EDGE; nodes],
+            incoming: vec![NO_EDGE; node_count],
+            fixed_edge_count: edges.len(),
+            added_edges: Vec::new(),
+            unchanged_prefix_len: node_count,
+            reached_by: vec![NO_EDGE; node_count],
             steps: 0,
         };
         for &(first, second) in edges {
-            this.link(first, second);
+            precedence.link_edge(first, second);
         }
         // Each node on the path is paired with its next edge to follow.
         let mut path: Vec<(Node, EdgeId)> = Vec::new();
-        for root in 0..nodes {
-            if this.positions[root] == UNSEEN {
-                this.positions[root] = ON_PATH;
-                path.push((root, this.incoming[root]));
+        for root in 0..node_count {
+            if precedence.positions[root] == UNSEEN {
+                precedence.positions[root] = ON_PATH;
+                path.push((root, precedence.incoming[root]));
             }
             while let Some((node, edge)) = path.pop() {
-                let Some(&Edge { first, next, .. }) = this.edges.get(edge as usize) else {
-                    this.positions[node] = this.order.len() as u32;
-                    this.order.push(node as u32);
+                let Some(&Edge { first, next, .. }) = precedence.edges.get(edge as usize) else {
+                    precedence.positions[node] = precedence.order.len() as u32;
+                    precedence.order.push(node as u32);
                     continue;
                 };
                 path.push((node, next));
                 let first = first as Node;
-                if this.positions[first] == ON_PATH {
+                if precedence.positions[first] == ON_PATH {
                     let nodes = path.iter().map(|(node, _)| *node);
                     return Err(nodes.skip_while(|node| *node != first).collect());
-                } else if this.positions[first] == UNSEEN {
-                    this.positions[first] = ON_PATH;
-                    path.push((first, this.incoming[first]));
+                } else if precedence.positions[first] == UNSEEN {
+                    precedence.positions[first] = ON_PATH;
+                    path.push((first, precedence.incoming[first]));
                 }
             }
         }
-        Ok(this)
+        Ok(precedence)
     }
 
     /// Returns the node at a position of the order.
-    pub fn at(&self, position: usize) -> Option<Node> {
+    pub fn node_at(&self, position: usize) -> Option<Node> {
         Some(*self.order.get(position)? as Node)
     }
 
     /// Returns the length of the order's prefix that is unchanged since the last call.
-    pub fn take_unchanged(&mut self) -> usize {
-        std::mem::replace(&mut self.unchanged, self.order.len())
+    pub fn take_unchanged_prefix_len(&mut self) -> usize {
+        std::mem::replace(&mut self.unchanged_prefix_len, self.order.len())
     }
 
     /// Swaps one of `pairs`, each of which is listed in its current order. If no pair can be
@@ -132,24 +133,28 @@ impl Precedence {
     /// # Errors
     ///
     /// Returns a refutation if no pair can be swapped under any earlier choices.
-    pub fn swap_one(&mut self, pairs: &[(Node, Node)], reason: usize) -> Result<(), Refutation> {
+    pub fn swap_one_pair(
+        &mut self,
+        pairs: &[(Node, Node)],
+        violation_index: usize,
+    ) -> Result<(), Refutation> {
         // The initial order is nearly right, so try the closest pair first: it is the most likely
         // to be misordered.
         let mut pairs = pairs.to_vec();
         pairs.sort_by_key(|&(first, second)| self.positions[second] - self.positions[first]);
         let mut proof = Proof {
-            reasons: vec![reason],
+            violation_indices: vec![violation_index],
             ..Proof::default()
         };
         for (pair_index, &(first, second)) in pairs.iter().enumerate() {
             match self.move_before(second, first) {
-                Err(path) => self.extend(&mut proof, path),
+                Err(path) => self.add_path_to_proof(&mut proof, path),
                 Ok(()) => {
                     if pair_index + 1 < pairs.len() {
                         proof = Proof::default();
                         proof.choices.insert(self.edges.len() as EdgeId);
                     }
-                    self.add(second, first, proof);
+                    self.add_edge(second, first, proof);
                     return Ok(());
                 }
             }
@@ -164,19 +169,19 @@ impl Precedence {
             let Edge { first, second, .. } = self.edges[choice as usize];
             loop {
                 let Err(path) = self.move_before(second as Node, first as Node) else {
-                    self.add(second as Node, first as Node, proof);
+                    self.add_edge(second as Node, first as Node, proof);
                     return Ok(());
                 };
                 // If a later choice blocks the reversal, retract it. Otherwise neither direction is
                 // possible, and an earlier choice is wrong.
-                let latest = self.choices(&path).max();
-                match latest.filter(|latest| *latest > choice) {
-                    Some(later) => self.retract(later),
-                    None => break self.extend(&mut proof, path),
+                let latest_choice = self.choices_on_path(&path).max();
+                match latest_choice.filter(|latest_choice| *latest_choice > choice) {
+                    Some(later_choice) => self.retract(later_choice),
+                    None => break self.add_path_to_proof(&mut proof, path),
                 }
             }
         }
-        Err(self.refutation(proof))
+        Err(self.build_refutation(proof))
     }
 
     /// Moves `node`, together with the nodes that must precede it, to just before `other`. Does
@@ -191,20 +196,20 @@ impl Precedence {
             return Ok(());
         }
         // The search is breadth first, because shorter paths depend on fewer choices.
-        let mut moved = vec![node as u32];
-        let mut visited = 0;
-        while visited < moved.len() && self.reached_by[other] == NO_EDGE {
-            let mut id = self.incoming[moved[visited] as usize];
+        let mut nodes_to_move = vec![node as u32];
+        let mut visited_count = 0;
+        while visited_count < nodes_to_move.len() && self.reached_by[other] == NO_EDGE {
+            let mut id = self.incoming[nodes_to_move[visited_count] as usize];
             while let Some(&Edge { first, next, .. }) = self.edges.get(id as usize) {
                 let is_between = self.positions[first as usize] as usize >= start;
                 if is_between && self.reached_by[first as usize] == NO_EDGE {
                     self.reached_by[first as usize] = id;
-                    moved.push(first);
+                    nodes_to_move.push(first);
                 }
                 self.steps += 1;
                 id = next;
             }
-            visited += 1;
+            visited_count += 1;
         }
         let mut path = Vec::new();
         let mut id = self.reached_by[other];
@@ -213,22 +218,23 @@ impl Precedence {
             id = self.reached_by[edge.second as usize];
         }
         if path.is_empty() {
-            let stays_in_place =
-                |at: &u32| *at != node as u32 && self.reached_by[*at as usize] == NO_EDGE;
+            let stays_in_place = |candidate: &u32| {
+                *candidate != node as u32 && self.reached_by[*candidate as usize] == NO_EDGE
+            };
             self.order[start..=end].sort_by_key(stays_in_place);
             for position in start..=end {
                 self.positions[self.order[position] as usize] = position as u32;
             }
-            self.unchanged = self.unchanged.min(start);
+            self.unchanged_prefix_len = self.unchanged_prefix_len.min(start);
             self.steps += end - start;
         }
-        for node in moved {
+        for node in nodes_to_move {
             self.reached_by[node as usize] = NO_EDGE;
         }
         if path.is_empty() { Ok(()) } else { Err(path) }
     }
 
-    fn link(&mut self, first: Node, second: Node) -> EdgeId {
+    fn link_edge(&mut self, first: Node, second: Node) -> EdgeId {
         let id = self.edges.len() as EdgeId;
         self.edges.push(Edge {
             first: first as u32,
@@ -238,63 +244,67 @@ impl Precedence {
         id
     }
 
-    fn add(&mut self, first: Node, second: Node, proof: Proof) {
+    fn add_edge(&mut self, first: Node, second: Node, proof: Proof) {
         /// Proofs are kept until the search ends. Their size is charged as steps, so that the step
         /// budget also limits memory use.
         const STEPS_PER_EDGE: usize = 100;
         self.steps += STEPS_PER_EDGE + 4 * (proof.choices.len() + proof.edges.len());
-        let id = self.link(first, second);
+        let id = self.link_edge(first, second);
         let choices = proof.choices.clone();
-        self.added.push(AddedEdge {
+        self.added_edges.push(AddedEdge {
             proof,
             dependents: Vec::new(),
             is_retracted: false,
         });
         for choice in choices {
-            self.added[choice as usize - self.fixed].dependents.push(id);
+            self.added_edges[choice as usize - self.fixed_edge_count]
+                .dependents
+                .push(id);
         }
     }
 
     /// Removes a chosen edge and all edges that depend on it. The order stays as it is.
     fn retract(&mut self, choice: EdgeId) {
-        for id in std::mem::take(&mut self.added[choice as usize - self.fixed].dependents) {
-            let added = &mut self.added[id as usize - self.fixed];
-            if std::mem::replace(&mut added.is_retracted, true) {
+        for id in std::mem::take(
+            &mut self.added_edges[choice as usize - self.fixed_edge_count].dependents,
+        ) {
+            let added_edge = &mut self.added_edges[id as usize - self.fixed_edge_count];
+            if std::mem::replace(&mut added_edge.is_retracted, true) {
                 continue;
             }
-            added.proof.choices.clear();
+            added_edge.proof.choices.clear();
             let Edge { second, next, .. } = self.edges[id as usize];
-            let mut before = self.incoming[second as usize];
-            if before == id {
+            let mut previous_edge = self.incoming[second as usize];
+            if previous_edge == id {
                 self.incoming[second as usize] = next;
                 continue;
             }
-            while self.edges[before as usize].next != id {
-                before = self.edges[before as usize].next;
+            while self.edges[previous_edge as usize].next != id {
+                previous_edge = self.edges[previous_edge as usize].next;
             }
-            self.edges[before as usize].next = next;
+            self.edges[previous_edge as usize].next = next;
         }
     }
 
-    fn proof(&self, edge: EdgeId) -> Option<&Proof> {
-        Some(&self.added[(edge as usize).checked_sub(self.fixed)?].proof)
+    fn proof_of(&self, edge: EdgeId) -> Option<&Proof> {
+        Some(&self.added_edges[(edge as usize).checked_sub(self.fixed_edge_count)?].proof)
     }
 
-    fn choices(&self, path: &[EdgeId]) -> impl Iterator<Item = EdgeId> {
+    fn choices_on_path(&self, path: &[EdgeId]) -> impl Iterator<Item = EdgeId> {
         path.iter()
-            .filter_map(|edge| self.proof(*edge))
+            .filter_map(|edge| self.proof_of(*edge))
             .flat_map(|proof| proof.choices.iter().copied())
     }
 
-    fn extend(&self, proof: &mut Proof, path: Vec<EdgeId>) {
-        proof.choices.extend(self.choices(&path));
+    fn add_path_to_proof(&self, proof: &mut Proof, path: Vec<EdgeId>) {
+        proof.choices.extend(self.choices_on_path(&path));
         proof.edges.extend(path);
     }
 
-    fn refutation(&self, proof: Proof) -> Refutation {
+    fn build_refutation(&self, proof: Proof) -> Refutation {
         let mut refutation = Refutation {
             nodes: Vec::new(),
-            reasons: BTreeSet::from_iter(proof.reasons),
+            violation_indices: BTreeSet::from_iter(proof.violation_indices),
         };
         let (mut pending, mut seen) = (proof.edges, BTreeSet::new());
         while let Some(id) = pending.pop() {
@@ -303,8 +313,10 @@ impl Precedence {
             }
             let Edge { first, second, .. } = self.edges[id as usize];
             refutation.nodes.extend([first as Node, second as Node]);
-            if let Some(proof) = self.proof(id) {
-                refutation.reasons.extend(&proof.reasons);
+            if let Some(proof) = self.proof_of(id) {
+                refutation
+                    .violation_indices
+                    .extend(&proof.violation_indices);
                 pending.extend(&proof.edges);
             }
         }

@@ -3,7 +3,7 @@
 use foldhash::HashSet;
 
 use super::level::Rule;
-use super::observed::{Observed, Read};
+use super::observed::{Observations, Read};
 use crate::check::txn::DataType;
 use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::Key;
@@ -35,7 +35,7 @@ enum Dependency {
 
 /// The state of a traversal that follows a chain of dependencies backward from a reader.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Chain {
+enum ChainState {
     /// At the reader.
     Start,
     /// At a transaction that the reader need not see.
@@ -47,8 +47,8 @@ enum Chain {
 }
 
 /// Returns the state after `dependency` is traversed, or `None` if `rule` ignores that dependency.
-fn follow(rule: Rule, chain: Chain, dependency: Dependency) -> Option<Chain> {
-    use {Chain::*, Dependency::*, Rule::*};
+fn next_chain_state(rule: Rule, chain: ChainState, dependency: Dependency) -> Option<ChainState> {
+    use {ChainState::*, Dependency::*, Rule::*};
     Some(match (rule, chain, dependency) {
         (ReadAtomic | MonotonicAtomicView, Start, Read)
         | (UpdateAtomic, Start, Read | Write)
@@ -72,9 +72,9 @@ fn follow(rule: Rule, chain: Chain, dependency: Dependency) -> Option<Chain> {
 #[derive(Clone, Copy)]
 struct Link {
     node: Node,
-    chain: Chain,
+    chain: ChainState,
     /// The index of the previous link.
-    from: usize,
+    previous_link: usize,
     /// The two transactions whose order creates this dependency, or `None` if that order is fixed.
     pair: Option<(Node, Node)>,
 }
@@ -91,19 +91,19 @@ pub(super) struct Prefix {
     readers: Vec<Vec<(Node, Option<Node>)>>,
     /// For each point in real time, the last-committed transaction among those that had completed
     /// by then.
-    latest: Vec<Node>,
+    last_txn_at_moment: Vec<Node>,
     /// The work so far, in reads and dependencies visited.
     pub steps: usize,
 }
 
 impl Prefix {
-    pub fn new(observed: &Observed) -> Prefix {
+    pub fn new(observations: &Observations) -> Prefix {
         Prefix {
             nodes: Vec::new(),
-            positions: vec![0; observed.nodes()],
-            writers: vec![Vec::new(); observed.versions.len()],
-            readers: vec![Vec::new(); observed.versions.len()],
-            latest: vec![0; observed.time.moments()],
+            positions: vec![0; observations.node_count()],
+            writers: vec![Vec::new(); observations.versions.len()],
+            readers: vec![Vec::new(); observations.versions.len()],
+            last_txn_at_moment: vec![0; observations.real_time.moments()],
             steps: 0,
         }
     }
@@ -112,40 +112,42 @@ impl Prefix {
         self.nodes.len()
     }
 
-    pub fn push(&mut self, node: Node, observed: &Observed) {
+    pub fn push(&mut self, node: Node, observations: &Observations) {
         self.positions[node] = self.nodes.len() as u32;
         self.nodes.push(node);
-        let updates = observed.updates(node);
+        let updates = observations.updates(node);
         self.steps += 1 + updates.len();
         for update in updates {
             self.writers[update.key as usize].push(node);
         }
-        for read in observed
+        for read in observations
             .reads
-            .of(node)
+            .get(node)
             .iter()
             .filter(|_| !updates.is_empty())
         {
             self.readers[read.key as usize].push((node, read.source));
         }
-        if let Some(moment) = node.checked_sub(observed.is_committed.len()) {
-            let earlier = moment.checked_sub(1).map(|moment| self.latest[moment]);
-            let ended_txn = observed.time.ended_at(moment);
-            self.latest[moment] = self
-                .last(earlier.into_iter().chain([ended_txn]))
+        if let Some(moment) = node.checked_sub(observations.is_committed.len()) {
+            let earlier = moment
+                .checked_sub(1)
+                .map(|moment| self.last_txn_at_moment[moment]);
+            let ended_txn = observations.real_time.ended_at(moment);
+            self.last_txn_at_moment[moment] = self
+                .last_in_order(earlier.into_iter().chain([ended_txn]))
                 .unwrap_or(ended_txn);
         }
     }
 
-    pub fn truncate(&mut self, length: usize, observed: &Observed) {
+    pub fn truncate(&mut self, length: usize, observations: &Observations) {
         for node in self.nodes.drain(length.min(self.nodes.len())..) {
-            let updates = observed.updates(node);
+            let updates = observations.updates(node);
             for update in updates {
                 self.writers[update.key as usize].pop();
             }
-            for read in observed
+            for read in observations
                 .reads
-                .of(node)
+                .get(node)
                 .iter()
                 .filter(|_| !updates.is_empty())
             {
@@ -155,38 +157,38 @@ impl Prefix {
     }
 
     /// Returns the violation, if any, that would result from appending `reader` to the prefix.
-    pub fn violation(
+    pub fn find_violation(
         &mut self,
         reader: Node,
-        observed: &Observed,
+        observations: &Observations,
         rule: Rule,
     ) -> Option<Violation> {
         if matches!(rule, Rule::Uncommitted | Rule::Committed) {
             return None;
         }
         self.positions[reader] = self.nodes.len() as u32;
-        for &read in observed.reads.of(reader) {
+        for &read in observations.reads.get(reader) {
             self.steps += 1;
             let writers = &self.writers[read.key as usize];
             if writers.last().copied() == read.source {
                 continue;
             }
-            let next = read.source.map_or(0, |source| {
+            let next_writer_index = read.source.map_or(0, |source| {
                 writers.partition_point(|writer| self.positions[*writer] <= self.positions[source])
             });
-            let stale = Violation {
+            let stale_read = Violation {
                 reader,
                 read,
-                missed: writers[next],
+                missed: writers[next_writer_index],
                 intermediates: Vec::new(),
                 pairs: Vec::new(),
             };
-            let Some(mut violation) = self.forbid(stale, observed, rule) else {
+            let Some(mut violation) = self.check_stale_read(stale_read, observations, rule) else {
                 continue;
             };
             // The order of two appends to a list is fixed by the reads. Two writes to a register
             // can still be swapped.
-            if let (Some(source), DataType::Register) = (read.source, observed.data) {
+            if let (Some(source), DataType::Register) = (read.source, observations.data_type) {
                 violation.pairs.push((source, violation.missed));
             }
             return Some(violation);
@@ -196,173 +198,193 @@ impl Prefix {
 
     /// Returns the violation if `rule` forbids this stale read. A stale read misses the next write
     /// to its key and all later writes.
-    fn forbid(
+    fn check_stale_read(
         &mut self,
-        mut stale: Violation,
-        observed: &Observed,
+        mut stale_read: Violation,
+        observations: &Observations,
         rule: Rule,
     ) -> Option<Violation> {
-        let Violation { reader, read, .. } = stale;
-        let sees_all = match rule {
+        let Violation { reader, read, .. } = stale_read;
+        let must_see_all_writes = match rule {
             Rule::Serial => true,
-            Rule::UpdateSerial if !observed.updates(reader).is_empty() => true,
-            Rule::CursorStability => observed.update(reader, read.key)?.last > read.step,
-            Rule::Prefix | Rule::MonotonicSnapshot | Rule::Snapshot => {
-                return self.forbid_in_snapshot(stale, observed, rule);
+            Rule::UpdateSerial if !observations.updates(reader).is_empty() => true,
+            Rule::CursorStability => {
+                observations.find_update(reader, read.key)?.last_mop_index > read.mop_index
             }
-            _ => return self.forbid_by_chain(stale, observed, rule),
+            Rule::Prefix | Rule::MonotonicSnapshot | Rule::Snapshot => {
+                return self.check_snapshot(stale_read, observations, rule);
+            }
+            _ => return self.check_dependency_chains(stale_read, observations, rule),
         };
-        stale.pairs.push((stale.missed, reader));
-        sees_all.then_some(stale)
+        stale_read.pairs.push((stale_read.missed, reader));
+        must_see_all_writes.then_some(stale_read)
     }
 
     /// Returns the violation if the reader's snapshot must include the missed write.
-    fn forbid_in_snapshot(
+    fn check_snapshot(
         &mut self,
-        mut stale: Violation,
-        observed: &Observed,
+        mut stale_read: Violation,
+        observations: &Observations,
         rule: Rule,
     ) -> Option<Violation> {
-        let Violation { reader, missed, .. } = stale;
-        let (reads, updates) = (observed.reads.of(reader), observed.updates(reader));
+        let Violation { reader, missed, .. } = stale_read;
+        let (reads, updates) = (observations.reads.get(reader), observations.updates(reader));
         self.steps += reads.len() + updates.len();
         let sources = reads
             .iter()
-            .filter(|read| rule != Rule::MonotonicSnapshot || read.step < stale.read.step)
+            .filter(|read| {
+                rule != Rule::MonotonicSnapshot || read.mop_index < stale_read.read.mop_index
+            })
             .filter_map(|read| read.source);
-        let start_moment = observed.time.moment_before(reader);
-        let required = sources
-            .chain(observed.session_predecessor(reader))
-            .chain(start_moment.map(|moment| self.latest[moment]));
-        let includes_missed = |end: &Node| self.positions[*end] >= self.positions[missed];
-        let end = match self.last(required).filter(includes_missed) {
-            Some(end) => end,
+        let start_moment = observations.real_time.moment_before(reader);
+        let required_txns = sources
+            .chain(observations.session_predecessor(reader))
+            .chain(start_moment.map(|moment| self.last_txn_at_moment[moment]));
+        let includes_missed =
+            |snapshot_end: &Node| self.positions[*snapshot_end] >= self.positions[missed];
+        let snapshot_end = match self.last_in_order(required_txns).filter(includes_missed) {
+            Some(snapshot_end) => snapshot_end,
             None if rule == Rule::Snapshot => {
-                let overwritten = updates
+                let overwritten_txns = updates
                     .iter()
                     .filter_map(|update| self.writers[update.key as usize].last().copied());
-                let end = self.last(overwritten).filter(includes_missed)?;
-                stale.pairs.push((end, reader));
-                end
+                let snapshot_end = self
+                    .last_in_order(overwritten_txns)
+                    .filter(includes_missed)?;
+                stale_read.pairs.push((snapshot_end, reader));
+                snapshot_end
             }
             None => return None,
         };
-        stale.pairs.extend((end != missed).then_some((missed, end)));
-        stale.intermediates.push(end);
-        Some(stale)
+        stale_read
+            .pairs
+            .extend((snapshot_end != missed).then_some((missed, snapshot_end)));
+        stale_read.intermediates.push(snapshot_end);
+        Some(stale_read)
     }
 
     /// Returns the violation if a chain of dependencies leads from the reader back to a missed
     /// write.
-    fn forbid_by_chain(
+    fn check_dependency_chains(
         &mut self,
-        mut stale: Violation,
-        observed: &Observed,
+        mut stale_read: Violation,
+        observations: &Observations,
         rule: Rule,
     ) -> Option<Violation> {
-        let start = self.positions[stale.missed];
+        let start = self.positions[stale_read.missed];
         let mut links = vec![Link {
-            node: stale.reader,
-            chain: Chain::Start,
-            from: 0,
+            node: stale_read.reader,
+            chain: ChainState::Start,
+            previous_link: 0,
             pair: None,
         }];
         let mut seen = HashSet::default();
-        let mut at = 0;
-        while let Some(&Link { node, chain, .. }) = links.get(at) {
-            let must_be_visible = matches!(chain, Chain::Visible | Chain::OwnSession);
-            if must_be_visible && observed.update(node, stale.read.key).is_some() {
-                stale.missed = node;
-                while at > 0 {
-                    stale.intermediates.push(links[at].node);
-                    stale.pairs.extend(links[at].pair);
-                    at = links[at].from;
+        let mut link_index = 0;
+        while let Some(&Link { node, chain, .. }) = links.get(link_index) {
+            let must_be_visible = matches!(chain, ChainState::Visible | ChainState::OwnSession);
+            if must_be_visible
+                && observations
+                    .find_update(node, stale_read.read.key)
+                    .is_some()
+            {
+                stale_read.missed = node;
+                while link_index > 0 {
+                    stale_read.intermediates.push(links[link_index].node);
+                    stale_read.pairs.extend(links[link_index].pair);
+                    link_index = links[link_index].previous_link;
                 }
-                return Some(stale);
+                return Some(stale_read);
             }
             let is_monotonic = matches!(rule, Rule::MonotonicAtomicView | Rule::MonotonicView);
-            let window = Window {
+            let window = DependencyWindow {
                 start,
-                mop_limit: if at == 0 && is_monotonic {
-                    stale.read.step
+                mop_limit: if link_index == 0 && is_monotonic {
+                    stale_read.read.mop_index
                 } else {
                     u32::MAX
                 },
             };
-            let mut steps = 1 + observed.reads.of(node).len() + observed.updates(node).len();
+            let mut steps =
+                1 + observations.reads.get(node).len() + observations.updates(node).len();
             use Dependency::*;
             for dependency in [Read, Session, Write, Anti] {
-                let Some(chain) = follow(rule, chain, dependency) else {
+                let Some(chain) = next_chain_state(rule, chain, dependency) else {
                     continue;
                 };
-                let mut add = |node: Node, pair| {
+                let mut add_link = |node: Node, pair| {
                     steps += 4;
                     if self.positions[node] >= start && seen.insert((node, chain)) {
                         links.push(Link {
                             node,
                             chain,
-                            from: at,
+                            previous_link: link_index,
                             pair,
                         });
                     }
                 };
-                self.for_each_dependency(node, dependency, window, observed, &mut add);
+                self.for_each_dependency(node, dependency, window, observations, &mut add_link);
             }
             self.steps += steps;
-            at += 1;
+            link_index += 1;
         }
         None
     }
 
-    /// Calls `add` for each transaction on which `node` has this kind of dependency. The second
+    /// Calls `visit` for each transaction on which `node` has this kind of dependency. The second
     /// argument is the pair of transactions whose order creates the dependency, if that order can
     /// change.
     fn for_each_dependency(
         &self,
         node: Node,
         dependency: Dependency,
-        window: Window,
-        observed: &Observed,
-        add: &mut impl FnMut(Node, Option<(Node, Node)>),
+        window: DependencyWindow,
+        observations: &Observations,
+        visit: &mut impl FnMut(Node, Option<(Node, Node)>),
     ) {
         let is_in_window = |node: &Node| self.positions[*node] >= window.start;
-        let updates = observed.updates(node).iter();
-        let updated_keys = updates.filter_map(|it| (it.first < window.mop_limit).then_some(it.key));
+        let updates = observations.updates(node).iter();
+        let updated_keys = updates
+            .filter_map(|update| (update.first_mop_index < window.mop_limit).then_some(update.key));
         match dependency {
             Dependency::Read => {
-                let reads = observed.reads.of(node).iter();
-                for read in reads.take_while(|read| read.step < window.mop_limit) {
+                let reads = observations.reads.get(node).iter();
+                for read in reads.take_while(|read| read.mop_index < window.mop_limit) {
                     // A list shows every transaction that appended to it, not just the last one.
-                    let appenders = &observed.versions[read.key as usize][..read.versions as usize];
+                    let appenders =
+                        &observations.versions[read.key as usize][..read.version_count as usize];
                     let sources = read
                         .source
                         .into_iter()
                         .chain(appenders.iter().rev().skip(1).copied());
                     sources
                         .take_while(is_in_window)
-                        .for_each(|it| add(it, None));
+                        .for_each(|source| visit(source, None));
                 }
             }
             Dependency::Session => {
-                let previous = observed.session_predecessor(node);
-                previous.into_iter().for_each(|it| add(it, None));
+                let previous = observations.session_predecessor(node);
+                previous
+                    .into_iter()
+                    .for_each(|predecessor| visit(predecessor, None));
             }
             Dependency::Write => {
                 for key in updated_keys {
                     let earlier = self.writers_before(key, node).iter().rev().copied();
                     for writer in earlier.take_while(is_in_window) {
-                        add(writer, Some((writer, node)));
+                        visit(writer, Some((writer, node)));
                     }
                 }
             }
             Dependency::Anti => {
                 for key in updated_keys {
                     let readers = &self.readers[key as usize];
-                    let end =
-                        readers.partition_point(|it| self.positions[it.0] < self.positions[node]);
+                    let end = readers.partition_point(|(reader, _)| {
+                        self.positions[*reader] < self.positions[node]
+                    });
                     let earlier = readers[..end].iter().rev();
-                    for &(reader, source) in earlier.take_while(|it| is_in_window(&it.0)) {
-                        add(reader, source.map(|source| (source, node)));
+                    for &(reader, source) in earlier.take_while(|(reader, _)| is_in_window(reader))
+                    {
+                        visit(reader, source.map(|source| (source, node)));
                     }
                 }
             }
@@ -375,14 +397,14 @@ impl Prefix {
     }
 
     /// Returns the node that comes last in the order.
-    fn last(&self, nodes: impl Iterator<Item = Node>) -> Option<Node> {
+    fn last_in_order(&self, nodes: impl Iterator<Item = Node>) -> Option<Node> {
         nodes.max_by_key(|node| self.positions[*node])
     }
 }
 
 /// The bounds of the search for dependencies that are relevant to a read.
 #[derive(Clone, Copy)]
-struct Window {
+struct DependencyWindow {
     /// The position of the first write that the read missed.
     start: u32,
     /// How many of the dependent transaction's micro-operations to consider.

@@ -26,30 +26,41 @@ pub(super) fn withhold_if_ambiguous(
     });
     let (remarks, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
-    let name = |question: &Question| transcript.cells.interned(question.name);
-    let condition = |it: &Question| format!("if the field {:?} {}", name(it), it.meaning.effect);
-    let ignore_option = |question: &Question| option("field", "ignore", name(question));
-    let unresolved = match open_questions[..] {
+    let field_name = |question: &Question| transcript.cells.interned(question.name);
+    let condition = |question: &Question| {
+        format!(
+            "if the field {:?} {}",
+            field_name(question),
+            question.meaning.description
+        )
+    };
+    let ignore_option = |question: &Question| option("field", "ignore", field_name(question));
+    let unresolved_message = match open_questions[..] {
         [] => None,
-        [only_question] => Some(verdict_if(only_question, model, transcript, options))
-            .filter(|other| ![verdict, Verdict::Unknown].contains(other))
-            .map(|other| {
-                format!(
-                    "{}, the history is {}: use {}. If not, it is {}: use {}",
-                    condition(only_question),
-                    other.name(),
-                    only_question.options,
-                    verdict.name(),
-                    ignore_option(only_question)
-                )
-            }),
+        [only_question] => Some(alternative_verdict_for(
+            only_question,
+            model,
+            transcript,
+            options,
+        ))
+        .filter(|alternative_verdict| ![verdict, Verdict::Unknown].contains(alternative_verdict))
+        .map(|alternative_verdict| {
+            format!(
+                "{}, the history is {}: use {}. If not, it is {}: use {}",
+                condition(only_question),
+                alternative_verdict.name(),
+                only_question.suggested_options,
+                verdict.name(),
+                ignore_option(only_question)
+            )
+        }),
         _ => {
-            let line = |it: &&Question| {
+            let line = |question: &&Question| {
                 format!(
                     "\n{}, use {}. If not, use {}",
-                    condition(it),
-                    it.options,
-                    ignore_option(it)
+                    condition(question),
+                    question.suggested_options,
+                    ignore_option(question)
                 )
             };
             let lines: String = open_questions.iter().map(line).collect();
@@ -58,10 +69,16 @@ pub(super) fn withhold_if_ambiguous(
             ))
         }
     };
-    if let Some(unresolved) = unresolved {
-        return Box::new(CheckResult::unknown(unresolved));
+    if let Some(unresolved_message) = unresolved_message {
+        return Box::new(CheckResult::unknown(unresolved_message));
     }
-    let remark = |it: &Question| format!("{}, use {}", condition(it), it.options);
+    let remark = |question: &Question| {
+        format!(
+            "{}, use {}",
+            condition(question),
+            question.suggested_options
+        )
+    };
     Box::new(WithRemarks(
         remarks.into_iter().map(remark).collect(),
         analysis,
@@ -69,7 +86,7 @@ pub(super) fn withhold_if_ambiguous(
 }
 
 /// Returns the verdict under the assumption that the field has the meaning that `question` suggests.
-fn verdict_if(
+fn alternative_verdict_for(
     question: &Question,
     model: &NamedModel,
     transcript: &Transcript,
@@ -85,6 +102,9 @@ fn verdict_if(
         on_search: None,
         ..options.clone()
     };
-    let other = transcript.with_field(question.name, question.meaning.field);
-    model.run_checker(&other, &options).verdict()
+    let alternative_transcript =
+        transcript.with_field_meaning(question.name, question.meaning.field);
+    model
+        .run_checker(&alternative_transcript, &options)
+        .verdict()
 }

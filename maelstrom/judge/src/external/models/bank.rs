@@ -18,14 +18,14 @@ const BALANCE_FIELDS: &str = "balance amount value total";
 
 /// The balances that one read returned.
 struct Balances<'h> {
-    read: &'h Attempt,
+    attempt: &'h Attempt,
     accounts: BTreeSet<Value>,
     /// The sum of the balances, in billionths.
     total: i128,
     /// The maximum rounding error of the total, in billionths.
-    rounding: i128,
+    max_rounding_error: i128,
     /// The first account with a negative balance.
-    overdrawn: Option<Value>,
+    overdrawn_account: Option<Value>,
 }
 
 /// Checks a history of `transfer` and `read` operations. A read returns the balances of all accounts.
@@ -40,8 +40,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
         let Some(result) = read.result.as_ref().filter(|_| read.f == "read") else {
             continue;
         };
-        let Some(balances) = balances(read, result) else {
-            let text = read.line();
+        let Some(balances) = parse_balances(read, result) else {
+            let text = read.describe();
             return Box::new(CheckResult::unknown(format!(
                 "a read must map accounts to balances, or list them: {text}"
             )));
@@ -55,23 +55,28 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     };
     let total = settings.total.map_or(first.total, |total| total * SCALE);
     for read in &reads {
-        let (anomaly, summary) = if (read.total - total).abs() > read.rounding + first.rounding {
-            let [found, expected] = [read.total, total].map(format_amount);
-            let summary = format!("the balances add up to {found} instead of {expected}");
-            ("wrong-total", summary)
-        } else if let Some(account) = read.overdrawn.as_ref().filter(|_| !settings.overdrafts) {
-            let summary =
-                format!("account {account} is overdrawn; to allow that, use --overdrafts");
-            ("negative-balance", summary)
-        } else if read.accounts != first.accounts {
-            let summary = "two reads show different accounts".to_owned();
-            ("other-accounts", summary)
-        } else {
-            continue;
-        };
-        let mut proof = vec![(read.read, read.read.returned)];
+        let (anomaly, summary) =
+            if (read.total - total).abs() > read.max_rounding_error + first.max_rounding_error {
+                let [actual, expected] = [read.total, total].map(format_amount);
+                let summary = format!("the balances add up to {actual} instead of {expected}");
+                ("wrong-total", summary)
+            } else if let Some(account) = read
+                .overdrawn_account
+                .as_ref()
+                .filter(|_| !settings.overdrafts)
+            {
+                let summary =
+                    format!("account {account} is overdrawn; to allow that, use --overdrafts");
+                ("negative-balance", summary)
+            } else if read.accounts != first.accounts {
+                let summary = "two reads show different accounts".to_owned();
+                ("other-accounts", summary)
+            } else {
+                continue;
+            };
+        let mut proof = vec![(read.attempt, read.attempt.returned)];
         if settings.total.is_none() && anomaly != "negative-balance" {
-            proof.push((first.read, first.read.returned));
+            proof.push((first.attempt, first.attempt.returned));
         }
         return Box::new(CheckResult::with_proof(anomaly, &summary, &proof));
     }
@@ -80,10 +85,10 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 
 /// Parses the result of a read: a map from account to balance, a list of balances, or a list of
 /// accounts.
-fn balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
+fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
     let inner = result.fields("balances accounts").next();
     let result = inner
-        .filter(|it| it.as_number().is_none())
+        .filter(|value| value.as_number().is_none())
         .unwrap_or(result);
     let accounts: Vec<(Value, &Value)> = match (result.as_map(), result.as_seq()) {
         (Some(accounts), _) => accounts
@@ -93,24 +98,24 @@ fn balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
         (None, Some(accounts)) => {
             let numbered = accounts.iter().enumerate();
             numbered
-                .map(|(number, account)| account_of(number, account))
+                .map(|(index, account)| parse_account(index, account))
                 .collect::<Option<_>>()?
         }
         _ => return None,
     };
     let mut balances = Balances {
-        read,
+        attempt: read,
         accounts: BTreeSet::new(),
         total: 0,
-        rounding: 0,
-        overdrawn: None,
+        max_rounding_error: 0,
+        overdrawn_account: None,
     };
     for (account, balance) in accounts {
-        balances.rounding += i128::from(matches!(balance, Value::Float(_)));
+        balances.max_rounding_error += i128::from(matches!(balance, Value::Float(_)));
         let balance = to_billionths(balance)?;
         balances.total += balance;
         if balance < 0 {
-            balances.overdrawn.get_or_insert(account.clone());
+            balances.overdrawn_account.get_or_insert(account.clone());
         }
         balances.accounts.insert(account);
     }
@@ -118,16 +123,16 @@ fn balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
 }
 
 /// Returns the name and balance of the account at position `index` of a list.
-fn account_of(number: usize, account: &Value) -> Option<(Value, &Value)> {
+fn parse_account(index: usize, account: &Value) -> Option<(Value, &Value)> {
     if let Some([account, balance]) = account.as_seq() {
         return Some((account.clone(), balance));
     }
     if account.as_map().is_none() {
-        return Some((number.into(), account));
+        return Some((index.into(), account));
     }
     let name = account.fields(ID_FIELDS).next().cloned();
     Some((
-        name.unwrap_or(number.into()),
+        name.unwrap_or(index.into()),
         account.fields(BALANCE_FIELDS).next()?,
     ))
 }
@@ -145,21 +150,25 @@ fn to_billionths(amount: &Value) -> Option<i128> {
         Some(digits) => (-1, digits),
         None => (1, &*text),
     };
-    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    let (integer_part, fraction) = digits.split_once('.').unwrap_or((digits, ""));
     let is_number = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    if whole.is_empty() || !is_number(whole) || !is_number(fraction) || fraction.len() > 9 {
+    if integer_part.is_empty()
+        || !is_number(integer_part)
+        || !is_number(fraction)
+        || fraction.len() > 9
+    {
         return None;
     }
     let fraction: i128 = format!("{fraction:0<9}").parse().ok()?;
-    let whole: i128 = whole.parse().ok()?;
-    Some(sign * (whole.checked_mul(SCALE)? + fraction))
+    let integer_part: i128 = integer_part.parse().ok()?;
+    Some(sign * (integer_part.checked_mul(SCALE)? + fraction))
 }
 
 /// Formats an amount in billionths as a decimal number.
 fn format_amount(billionths: i128) -> String {
-    let (whole, fraction) = (billionths.abs() / SCALE, billionths.abs() % SCALE);
+    let (integer_part, fraction) = (billionths.abs() / SCALE, billionths.abs() % SCALE);
     let text = format!(
-        "{}{whole}.{fraction:09}",
+        "{}{integer_part}.{fraction:09}",
         if billionths < 0 { "-" } else { "" }
     );
     text.trim_end_matches('0').trim_end_matches('.').to_owned()

@@ -15,10 +15,10 @@
 //! A rejected operation becomes `fail`, and an operation with an unknown outcome becomes `info`.
 
 use super::catalog::REGISTER_READ;
-use super::objects::Pair;
+use super::objects::OperationPair;
 use super::operations::Role;
-use super::replies::Replies;
-use super::survey::{Sum, Survey};
+use super::replies::ResponseMeanings;
+use super::survey::{Conventions, ReturnedTotal};
 use super::{CasReturns, Keys};
 use crate::edn::{Cell, Value};
 use crate::history::{Kind, Transcript};
@@ -43,20 +43,21 @@ const _: () = assert!(size_of::<Call>() <= 32);
 /// Splits the operations of a file into key, argument and response.
 pub(super) struct OperationSplitter<'a> {
     pub transcript: &'a Transcript,
-    pub survey: &'a Survey,
+    pub conventions: &'a Conventions,
 }
 
 impl OperationSplitter<'_> {
     /// Returns the key of an operation: `Cell::ABSENT` if the file has no keys, or `None` if this
     /// operation lacks one. Some clients record the key only in the completion.
-    pub fn key(&self, pair: &Pair<'_>) -> Option<Cell> {
-        let key = match self.survey.keys {
+    pub fn key(&self, pair: &OperationPair<'_>) -> Option<Cell> {
+        let key = match self.conventions.keys {
             Keys::None => return Some(Cell::ABSENT),
-            Keys::Field => pair.field(self.survey.key_field, self.transcript),
+            Keys::Field => pair.field_value(self.conventions.key_field, self.transcript),
             Keys::Value => {
-                let recorded_value = match pair.invocation.value.is_nothing() {
-                    true => pair.completion.value,
-                    false => pair.invocation.value,
+                let recorded_value = if pair.invocation.value.is_nothing() {
+                    pair.completion.value
+                } else {
+                    pair.invocation.value
                 };
                 match self.transcript.cells.as_seq(recorded_value) {
                     Some(parts) => *parts.first()?,
@@ -68,72 +69,77 @@ impl OperationSplitter<'_> {
     }
 
     /// Returns the argument without the key. Some clients record the argument only in the completion.
-    pub fn argument(&self, pair: &Pair<'_>) -> Cell {
-        let is_recorded_late = matches!(pair.role, Role::Update | Role::Cas)
+    pub fn argument(&self, pair: &OperationPair<'_>) -> Cell {
+        let is_argument_in_completion = matches!(pair.role, Role::Update | Role::Cas)
             && pair.invocation.value.is_nothing()
-            && self.survey.stats[pair.function].is_recorded_late();
-        let entry = if is_recorded_late {
+            && self.conventions.stats[pair.function].is_argument_in_completion();
+        let entry = if is_argument_in_completion {
             pair.completion
         } else {
             pair.invocation
         };
-        match (pair.role, self.survey.keys) {
+        match (pair.role, self.conventions.keys) {
             (Role::Query | Role::Lock, _) => Cell::NIL,
-            (_, Keys::Value) => self.after_key(entry.value),
+            (_, Keys::Value) => self.without_key_prefix(entry.value),
             _ => entry.value,
         }
     }
 
     /// Returns the response without the key. Many clients repeat the key in the response.
-    pub fn answer(&self, pair: &Pair<'_>, key: Cell) -> Cell {
+    pub fn answer(&self, pair: &OperationPair<'_>, key: Cell) -> Cell {
         let (cells, answer) = (&self.transcript.cells, pair.completion.value);
         match cells.as_seq(answer) {
             _ if pair.completion.found_nothing && pair.role == Role::Query => Cell::NIL,
             Some([first, ..])
-                if self.survey.keys == Keys::Value && cells.are_equal(*first, key) =>
+                if self.conventions.keys == Keys::Value && cells.are_equal(*first, key) =>
             {
-                self.after_key(answer)
+                self.without_key_prefix(answer)
             }
             _ => answer,
         }
     }
 
     /// Returns whether the response to an update merely echoes the argument.
-    pub fn is_echo(&self, pair: &Pair<'_>, answer: Cell) -> bool {
-        let requested = match pair.role {
-            Role::Lock if pair.is_answer(self.transcript) => return false,
+    pub fn is_echo(&self, pair: &OperationPair<'_>, answer: Cell) -> bool {
+        let argument = match pair.role {
+            Role::Lock if pair.is_value_a_response(self.transcript) => return false,
             Role::Lock => pair.invocation.value,
             _ => self.argument(pair),
         };
-        !requested.is_nothing() && self.transcript.cells.are_equal(answer, requested)
+        !argument.is_nothing() && self.transcript.cells.are_equal(answer, argument)
     }
 
     /// Converts an operation to a `Call`. `key` is the key of the operation's object.
-    pub fn call(&self, pair: &Pair<'_>, key: Cell, replies: &Replies) -> Call {
+    pub fn call(&self, pair: &OperationPair<'_>, key: Cell, responses: &ResponseMeanings) -> Call {
         let (argument, answer) = (self.argument(pair), self.answer(pair, key));
-        let outcome = || match self.is_echo(pair, answer) {
-            true => Some(Kind::Ok),
-            false => replies.answers[pair.function].outcome(answer),
+        let outcome = || {
+            if self.is_echo(pair, answer) {
+                Some(Kind::Ok)
+            } else {
+                responses.answers[pair.function].outcome(answer)
+            }
         };
         let (outcome, result) = match (pair.completion.kind, pair.role) {
             (None | Some(Kind::Invoke), _) => (Kind::Info, argument),
             (Some(Kind::Fail), Role::Query) if pair.completion.found_nothing => {
                 (Kind::Ok, Cell::NIL)
             }
-            (Some(Kind::Ok), Role::Query) => match replies.result(answer) {
+            (Some(Kind::Ok), Role::Query) => match responses.query_result(answer) {
                 Some(result) => (Kind::Ok, result),
                 None => (Kind::Info, argument),
             },
-            (Some(Kind::Ok), Role::Increment) => match self.sum(answer, argument) {
+            (Some(Kind::Ok), Role::Increment) => match self.total_after_increment(answer, argument)
+            {
                 Some(sum) => (Kind::Ok, sum),
                 None => (outcome().unwrap_or(Kind::Ok), Cell::NIL),
             },
             (Some(Kind::Ok), Role::Cas) => {
-                let is_value = answer.is_nothing() && replies.cas_may_return_nil;
+                let is_value = answer.is_nothing() && responses.cas_may_return_nil;
                 let outcome = outcome().filter(|_| !is_value);
-                match outcome.or_else(|| self.cas_outcome(answer, argument, replies.cas_returns)) {
+                match outcome.or_else(|| self.cas_outcome(answer, argument, responses.cas_returns))
+                {
                     Some(outcome) => (outcome, argument),
-                    None => return read(pair, answer),
+                    None => return cas_as_read(pair, answer),
                 }
             }
             (Some(Kind::Ok), _) => (outcome().unwrap_or(Kind::Ok), argument),
@@ -154,11 +160,11 @@ impl OperationSplitter<'_> {
         &self,
         answer: Cell,
         argument: Cell,
-        returns: Option<CasReturns>,
+        cas_returns: Option<CasReturns>,
     ) -> Option<Kind> {
-        let [answer, argument] = [answer, argument].map(|it| self.transcript.cells.value(it));
+        let [answer, argument] = [answer, argument].map(|cell| self.transcript.cells.value(cell));
         let argument = cas_arguments(argument);
-        match (returns, argument.as_seq()) {
+        match (cas_returns, argument.as_seq()) {
             _ if cas_arguments(answer.clone()) == argument => Some(Kind::Ok),
             (None, _) => Some(Kind::Info),
             (Some(CasReturns::Found), Some([from, _])) => (answer == *from).then_some(Kind::Ok),
@@ -169,16 +175,16 @@ impl OperationSplitter<'_> {
 
     /// Returns the counter's total after an increment, or `None` if this file's increments do not
     /// return a total.
-    fn sum(&self, answer: Cell, argument: Cell) -> Option<Cell> {
+    fn total_after_increment(&self, answer: Cell, argument: Cell) -> Option<Cell> {
         let sum = self.transcript.cells.as_integer(answer)?;
-        Cell::int(match self.survey.returns_sums? {
-            Sum::After => sum,
-            Sum::Before => sum.saturating_add(argument.as_int().unwrap_or(1)),
+        Cell::int(match self.conventions.returned_total? {
+            ReturnedTotal::After => sum,
+            ReturnedTotal::Before => sum.saturating_add(argument.as_int().unwrap_or(1)),
         })
     }
 
     /// Returns the part of a value that follows the key.
-    fn after_key(&self, value: Cell) -> Cell {
+    fn without_key_prefix(&self, value: Cell) -> Cell {
         match self.transcript.cells.as_seq(value) {
             Some([_, value]) => *value,
             Some([_, _, ..]) => self.transcript.cells.rest(value),
@@ -188,10 +194,10 @@ impl OperationSplitter<'_> {
 }
 
 /// Converts a compare-and-set to a read of the value that it found.
-fn read(pair: &Pair<'_>, found: Cell) -> Call {
+fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
     Call {
         argument: Cell::NIL,
-        result: found.or(Cell::NIL),
+        result: found_value.or(Cell::NIL),
         positions: pair.positions,
         function: REGISTER_READ,
         outcome: Kind::Ok,

@@ -7,11 +7,11 @@ use super::{
     transactions,
 };
 
-const fn function(name: &'static str, role: Role, alternative_names: &'static str) -> Function {
+const fn function(name: &'static str, role: Role, aliases: &'static str) -> Function {
     Function {
         name,
         role,
-        alternative_names,
+        aliases,
     }
 }
 
@@ -44,14 +44,14 @@ pub static MODELS: [NamedModel; 13] = [
         aliases: &["rw", "atomic-register"],
         summary: "registers that are read and written, one or one per key",
         functions: REGISTER,
-        checker: Checker::Objects(registers::check, Some(registers::reordered)),
+        checker: Checker::Objects(registers::check, Some(registers::check_without_real_time)),
     },
     NamedModel {
         name: "cas-register",
         aliases: &["lin-kv", "kv", "linearizable-register"],
         summary: "the same, with compare-and-set",
         functions: REGISTER,
-        checker: Checker::Objects(registers::check, Some(registers::reordered)),
+        checker: Checker::Objects(registers::check, Some(registers::check_without_real_time)),
     },
     NamedModel {
         name: "list-append",
@@ -93,14 +93,14 @@ pub static MODELS: [NamedModel; 13] = [
             function("subtract", Role::Increment, "dec decr decrement sub decrby"),
             READ,
         ],
-        checker: Checker::Objects(counter::check, Some(counter::reordered)),
+        checker: Checker::Objects(counter::check, Some(counter::check_without_real_time)),
     },
     NamedModel {
         name: "log",
         aliases: &["kafka"],
         summary: "Kafka-style logs: send, poll and assign",
         functions: &[],
-        checker: Checker::Whole(logs::check),
+        checker: Checker::EntireHistory(logs::check),
     },
     NamedModel {
         name: "queue",
@@ -162,9 +162,15 @@ pub static MODELS: [NamedModel; 13] = [
             function("append", Role::Update, "concat"),
         ],
         checker: Checker::Objects(
-            |object, settings| object::check(&sequential::Strings::new(&settings.initial), object),
+            |object, settings| {
+                object::check(&sequential::StringStore::new(&settings.initial), object)
+            },
             Some(|objects, settings, order| {
-                reorder::check(&sequential::Strings::new(&settings.initial), objects, order)
+                reorder::check(
+                    &sequential::StringStore::new(&settings.initial),
+                    objects,
+                    order,
+                )
             }),
         ),
     },
@@ -182,8 +188,8 @@ pub static MODELS: [NamedModel; 13] = [
 
 /// Returns the model with this name or alias, ignoring case.
 pub fn find(name: &str) -> Option<&'static NamedModel> {
-    let wanted = name.trim().to_lowercase().replace('_', "-");
+    let normalized_name = name.trim().to_lowercase().replace('_', "-");
     MODELS
         .iter()
-        .find(|model| model.name == wanted || model.aliases.contains(&&*wanted))
+        .find(|model| model.name == normalized_name || model.aliases.contains(&&*normalized_name))
 }

@@ -33,8 +33,8 @@ impl CheckResult {
         summary: &str,
         proof: &[(&Attempt, usize)],
     ) -> CheckResult {
-        let lines = proof.iter().map(|(attempt, _)| attempt.line());
-        let text = format!("{summary}:{}", list(lines));
+        let lines = proof.iter().map(|(attempt, _)| attempt.describe());
+        let text = format!("{summary}:{}", format_operation_list(lines));
         let mut operations: Vec<usize> = proof.iter().map(|(_, index)| *index).collect();
         operations.sort_unstable();
         CheckResult::invalid(anomaly, text, operations)
@@ -105,9 +105,9 @@ impl<A: Analysis + ?Sized> Analysis for WithRemarks<A> {
 }
 
 /// The maximum number of operations that an explanation lists.
-pub(super) const MAX_LISTED: usize = 12;
+pub(super) const MAX_LISTED_OPERATIONS: usize = 12;
 
 /// Formats operations as an indented list, one per line, to append to an explanation.
-pub(super) fn list(lines: impl ExactSizeIterator<Item = String>) -> String {
-    indented(lines, MAX_LISTED)
+pub(super) fn format_operation_list(lines: impl ExactSizeIterator<Item = String>) -> String {
+    indented(lines, MAX_LISTED_OPERATIONS)
 }

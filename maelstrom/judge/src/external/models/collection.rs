@@ -27,12 +27,12 @@ pub(super) enum Collection {
 
 /// An operation on a collection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Access {
+pub(super) enum CollectionOp {
     /// Adds an element.
-    Put(Value),
+    Add(Value),
     /// Removes this element, or returns nil from an empty collection. `None` means that there was
     /// no response, so the element is unknown.
-    Take(Option<Value>),
+    Remove(Option<Value>),
 }
 
 impl Collection {
@@ -50,7 +50,9 @@ impl Collection {
             let name = format!("the {}", self.name());
             let result = self.check_patterns(&steps);
             let result = result.unwrap_or_else(|| check_steps(&self, &steps, &name));
-            if result.verdict == Verdict::Valid && attempts.iter().any(|it| it.f == "drain") {
+            if result.verdict == Verdict::Valid
+                && attempts.iter().any(|attempt| attempt.f == "drain")
+            {
                 return drain::check_order(self, &steps, &name);
             }
             Box::new(result)
@@ -61,29 +63,31 @@ impl Collection {
     /// Checks the steps for violation patterns. Returns `None` if the patterns cannot decide the
     /// history.
     fn check_patterns(self, steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
-        let mut elements = match Elements::of(steps) {
+        let mut elements = match Elements::from_steps(steps) {
             Ok(elements) => elements?,
-            Err(invalid) => return Some(invalid),
+            Err(violation) => return Some(violation),
         };
-        let all = elements.all.clone();
+        let all_elements = elements.all.clone();
         let are_deadlines_met = match self {
-            Collection::Queue => elements.account_for_missing(queue::removal_deadline(&all)),
-            Collection::Bag => elements.account_for_missing(|_| usize::MAX),
-            Collection::Stack => {
-                elements.account_for_missing(|element| stack::pop_deadline(element, &all))
+            Collection::Queue => {
+                elements.assign_indeterminate_removals(queue::removal_deadline(&all_elements))
             }
+            Collection::Bag => elements.assign_indeterminate_removals(|_| usize::MAX),
+            Collection::Stack => elements.assign_indeterminate_removals(|element| {
+                stack::pop_deadline(element, &all_elements)
+            }),
         };
-        let is_certain = elements.unknown.is_empty() || !are_deadlines_met;
+        let is_certain = elements.indeterminate_removals.is_empty() || !are_deadlines_met;
         let order_violation = match self {
             Collection::Queue => queue::fifo_violation(&elements.all),
             Collection::Bag => None,
             Collection::Stack => stack::nesting_violation(&elements.all),
         };
-        match order_violation.or_else(|| elements.false_empty_result(self.name())) {
+        match order_violation.or_else(|| elements.find_false_empty_result(self.name())) {
             None => Some(CheckResult::default()),
             // The indeterminate removals may have removed different elements.
             Some(_) if !is_certain => None,
-            invalid => invalid,
+            violation => violation,
         }
     }
 }
@@ -91,15 +95,15 @@ impl Collection {
 impl Model for Collection {
     /// The elements in insertion order, or sorted for a bag.
     type State = Vec<Value>;
-    type Op = Access;
+    type Op = CollectionOp;
 
     fn initial(&self) -> Vec<Value> {
         Vec::new()
     }
 
-    fn step(&self, contents: &Vec<Value>, op: &Access) -> Vec<Vec<Value>> {
-        let taken = match op {
-            Access::Put(element) => {
+    fn step(&self, contents: &Vec<Value>, op: &CollectionOp) -> Vec<Vec<Value>> {
+        let removed_element = match op {
+            CollectionOp::Add(element) => {
                 let position = match self {
                     Collection::Bag => contents.partition_point(|other| other < element),
                     _ => contents.len(),
@@ -108,8 +112,10 @@ impl Model for Collection {
                 next.insert(position, element.clone());
                 return vec![next];
             }
-            Access::Take(Some(Value::Nil)) if contents.is_empty() => return vec![Vec::new()],
-            Access::Take(taken) => taken,
+            CollectionOp::Remove(Some(Value::Nil)) if contents.is_empty() => {
+                return vec![Vec::new()];
+            }
+            CollectionOp::Remove(removed_element) => removed_element,
         };
         let positions = match self {
             Collection::Queue => 0..contents.len().min(1),
@@ -117,9 +123,9 @@ impl Model for Collection {
             Collection::Stack => contents.len().saturating_sub(1)..contents.len(),
         };
         let positions = positions.filter(|&position| {
-            taken
+            removed_element
                 .as_ref()
-                .is_none_or(|taken| contents[position] == *taken)
+                .is_none_or(|removed_element| contents[position] == *removed_element)
         });
         let without_element = |position| {
             let mut next = contents.clone();
@@ -132,26 +138,28 @@ impl Model for Collection {
         next
     }
 
-    fn may_explain(&self, unanswered: &Access, op: &Access) -> bool {
+    fn may_explain(&self, unanswered: &CollectionOp, op: &CollectionOp) -> bool {
         match (unanswered, op) {
             // Additions and indeterminate removals are legal in every state, so they never depend
             // on another operation having taken effect.
-            (_, Access::Put(_) | Access::Take(None)) => false,
-            (Access::Put(element), Access::Take(Some(taken))) => taken == element,
+            (_, CollectionOp::Add(_) | CollectionOp::Remove(None)) => false,
+            (CollectionOp::Add(element), CollectionOp::Remove(Some(removed_element))) => {
+                removed_element == element
+            }
             // In a bag, an indeterminate removal can account for an empty result, but has no effect
             // on the removal of another element.
-            (Access::Take(_), Access::Take(Some(taken))) => {
-                *self != Collection::Bag || taken.is_nil()
+            (CollectionOp::Remove(_), CollectionOp::Remove(Some(removed_element))) => {
+                *self != Collection::Bag || removed_element.is_nil()
             }
         }
     }
 }
 
 impl Sequential for Collection {
-    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Access> {
+    fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<CollectionOp> {
         Some(match f {
-            "push" | "enqueue" => Access::Put(argument.clone()),
-            _ => Access::Take(result.cloned()),
+            "push" | "enqueue" => CollectionOp::Add(argument.clone()),
+            _ => CollectionOp::Remove(result.cloned()),
         })
     }
 
@@ -162,18 +170,21 @@ impl Sequential for Collection {
         for attempt in attempts {
             let (f, result) = (attempt.f, attempt.result.as_ref());
             if f != "drain" {
-                let access = self.operation(f, &attempt.argument, result);
-                steps.extend(access.map(|access| (access, attempt)));
+                let op = self.operation(f, &attempt.argument, result);
+                steps.extend(op.map(|op| (op, attempt)));
                 continue;
             }
             let Some(elements) = result.and_then(Value::as_seq) else {
-                let text = attempt.line();
+                let text = attempt.describe();
                 return Err(CheckResult::unknown(format!(
                     "the result of a drain is unknown, so any element may be missing: {text}"
                 )));
             };
-            let until_empty = elements.iter().chain([&Value::Nil]);
-            steps.extend(until_empty.map(|element| (Access::Take(Some(element.clone())), attempt)));
+            let removal_results = elements.iter().chain([&Value::Nil]);
+            steps.extend(
+                removal_results
+                    .map(|element| (CollectionOp::Remove(Some(element.clone())), attempt)),
+            );
         }
         Ok(steps)
     }
@@ -184,9 +195,10 @@ impl Sequential for Collection {
 
     fn describe(&self, contents: &Vec<Value>) -> String {
         let elements: Vec<String> = contents.iter().map(Value::to_string).collect();
-        match elements.is_empty() {
-            true => format!("the {} was empty", self.name()),
-            false => format!("the {} held {}", self.name(), elements.join(", ")),
+        if elements.is_empty() {
+            format!("the {} was empty", self.name())
+        } else {
+            format!("the {} held {}", self.name(), elements.join(", "))
         }
     }
 }

@@ -13,7 +13,10 @@ pub fn consistency_names() -> Vec<&'static str> {
 }
 
 /// Returns an error message if a model cannot honor these options.
-pub(super) fn unsupported(model: &NamedModel, options: &Options<'_>) -> Option<String> {
+pub(super) fn unsupported_option_error(
+    model: &NamedModel,
+    options: &Options<'_>,
+) -> Option<String> {
     let model_is = |names: &[&str]| names.contains(&model.name);
     let has_initial = model_is(&["register", "cas-register", "counter", "string-kv"])
         || matches!(model.checker, Checker::Transactions(..));
@@ -60,12 +63,13 @@ pub(super) fn is_eventual(model: &NamedModel, consistency: &str) -> bool {
 /// Returns whether any requested consistency model depends on the real-time order of different
 /// clients' operations.
 pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
-    let is_real_time = |name: &String| Level::named(name).is_none_or(Level::has_real_time);
+    let is_real_time = |name: &String| Level::from_name(name).is_none_or(Level::respects_real_time);
     options.consistency.is_empty() || options.consistency.iter().any(is_real_time)
 }
 
 /// Returns whether all requested consistency models are weaker than linearizability.
-pub(super) fn is_weaker(options: &Options<'_>) -> bool {
-    let is_linearizable = |name: &String| Level::named(name).is_some_and(Level::is_linearizable);
+pub(super) fn is_weaker_than_linearizability(options: &Options<'_>) -> bool {
+    let is_linearizable =
+        |name: &String| Level::from_name(name).is_some_and(Level::is_linearizable);
     !options.consistency.is_empty() && !options.consistency.iter().any(is_linearizable)
 }

@@ -21,9 +21,9 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if !settings.is_eventual {
         return object::check(&model, object);
     }
-    let is_malformed = |it: &Attempt| {
+    let is_malformed = |attempt: &Attempt| {
         model
-            .operation(it.f, &it.argument, it.result.as_ref())
+            .operation(attempt.f, &attempt.argument, attempt.result.as_ref())
             .is_none()
     };
     if object.attempts().iter().any(is_malformed) {
@@ -40,7 +40,11 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 
 /// Searches for a valid order of the operations on all counters. The order need not respect real
 /// time.
-pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> CheckResult {
+pub(super) fn check_without_real_time(
+    objects: &Objects<'_>,
+    settings: &Settings,
+    order: Order,
+) -> CheckResult {
     match Counter::new(&settings.initial) {
         Ok(model) => reorder::check(&model, objects, order),
         Err(unknown) => unknown,
@@ -51,11 +55,11 @@ pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order
 /// after the last addition are marked as final.
 fn with_final_reads(history: &History, initial: i128) -> History {
     let updates = history.clients().filter(|op| op.f != "read");
-    let last = updates.map(|op| op.index).max();
-    let mut rewritten = History::default();
+    let last_update_index = updates.map(|op| op.index).max();
+    let mut rewritten_history = History::default();
     for operation in history.iter() {
         let mut operation = operation.clone();
-        let invoked = history.invocation(&operation).unwrap_or(&operation).index;
+        let invocation_index = history.invocation(&operation).unwrap_or(&operation).index;
         if operation.f != "read" {
             let delta = delta(&operation.f, &operation.value);
             operation.value = delta.map_or(Value::Nil, Value::from);
@@ -63,12 +67,15 @@ fn with_final_reads(history: &History, initial: i128) -> History {
         } else if let Value::Int(sum) = operation.value {
             operation.value = Value::from(sum.get() - initial);
         }
-        if operation.f == "read" && Some(invoked) > last && !operation.value.is_nil() {
+        if operation.f == "read"
+            && Some(invocation_index) > last_update_index
+            && !operation.value.is_nil()
+        {
             operation.extra.push(("final?".into(), true.into()));
         }
-        rewritten.push_numbered(operation);
+        rewritten_history.push_numbered(operation);
     }
-    rewritten
+    rewritten_history
 }
 
 /// Returns the amount that an operation adds. The default amount is 1.

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use super::NOT_RULED_OUT;
 use super::check_result::{CheckResult, WithRemarks};
-use super::collection::{Access, Collection};
-use super::elements::{CollectionStep, Elements, invalid};
+use super::collection::{Collection, CollectionOp};
+use super::elements::{CollectionStep, Elements, violation_with_proof};
 use super::object::{Sequential, check_steps};
 use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
@@ -24,17 +24,17 @@ pub(super) fn check_order(
     steps: &[CollectionStep<'_>],
     name: &str,
 ) -> Box<dyn Analysis + Send> {
-    let reordered_drain = reordered_drain(steps).filter(|_| collection == Collection::Queue);
+    let reordered_drain = find_reordered_drain(steps).filter(|_| collection == Collection::Queue);
     let result = reordered_drain.or_else(|| {
-        let mut ranked_steps = Vec::new();
+        let mut positioned_steps = Vec::new();
         for steps in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
-            ranked_steps.extend((0..).zip(steps).map(|(rank, (access, attempt))| {
-                let drain_position = (steps.len() > 1).then_some((attempt.invoked, rank));
-                ((access.clone(), drain_position), *attempt)
+            positioned_steps.extend((0..).zip(steps).map(|(position, (op, attempt))| {
+                let drain_position = (steps.len() > 1).then_some((attempt.invoked, position));
+                ((op.clone(), drain_position), *attempt)
             }));
         }
         (steps.len() <= MAX_SEARCH_STEPS)
-            .then(|| check_steps(&OrderedDrains(collection), &ranked_steps, name))
+            .then(|| check_steps(&OrderedDrainModel(collection), &positioned_steps, name))
     });
     match result.filter(|result| result.verdict != Verdict::Unknown) {
         Some(result) => Box::new(result),
@@ -47,25 +47,33 @@ pub(super) fn check_order(
 }
 
 /// Finds a drain that returned two elements in the reverse of their enqueue order.
-fn reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
-    let all = Elements::of(steps).ok()??.all;
-    let elements: BTreeMap<&Value, _> = all.into_iter().map(|it| (it.value, it)).collect();
+fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
+    let all_elements = Elements::from_steps(steps).ok()??.all;
+    let elements: BTreeMap<&Value, _> = all_elements
+        .into_iter()
+        .map(|element| (element.value, element))
+        .collect();
     for drain in steps.chunk_by(|a, b| a.1.invoked == b.1.invoked) {
-        let mut drained = drain.iter().filter_map(|(access, _)| match access {
-            Access::Take(Some(value)) => elements.get(value).copied(),
+        let mut drained_elements = drain.iter().filter_map(|(op, _)| match op {
+            CollectionOp::Remove(Some(value)) => elements.get(value).copied(),
             _ => None,
         });
-        let Some(mut newest) = drained.next() else {
+        let Some(mut newest_element) = drained_elements.next() else {
             continue;
         };
-        for element in drained {
-            if element.put.returned < newest.put.invoked {
-                let (first, second) = (element.value, newest.value);
+        for element in drained_elements {
+            if element.addition.returned < newest_element.addition.invoked {
+                let (first, second) = (element.value, newest_element.value);
                 let summary = format!("{first} was enqueued before {second}, but drained after it");
-                return Some(invalid("reordered", summary, None, [element, newest]));
+                return Some(violation_with_proof(
+                    "reordered",
+                    summary,
+                    None,
+                    [element, newest_element],
+                ));
             }
-            if element.put.invoked > newest.put.invoked {
-                newest = element;
+            if element.addition.invoked > newest_element.addition.invoked {
+                newest_element = element;
             }
         }
     }
@@ -74,13 +82,13 @@ fn reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
 
 /// A collection model that also tracks the progress of each drain, so that a drain's removals
 /// happen in order.
-struct OrderedDrains(Collection);
+struct OrderedDrainModel(Collection);
 
-impl Model for OrderedDrains {
+impl Model for OrderedDrainModel {
     type State = (Vec<Value>, BTreeMap<usize, usize>);
     /// An addition or a removal. If the removal is part of a drain, the second element holds the
     /// drain's invocation index and the removal's position within the drain.
-    type Op = (Access, Option<(usize, usize)>);
+    type Op = (CollectionOp, Option<(usize, usize)>);
 
     fn initial(&self) -> Self::State {
         Default::default()
@@ -89,22 +97,22 @@ impl Model for OrderedDrains {
     fn step(
         &self,
         (contents, drain_progress): &Self::State,
-        (access, drain_position): &Self::Op,
+        (op, drain_position): &Self::Op,
     ) -> Vec<Self::State> {
         let mut drain_progress = drain_progress.clone();
-        if let Some((drain, rank)) = *drain_position
-            && drain_progress.insert(drain, rank + 1).unwrap_or(0) != rank
+        if let Some((drain, position)) = *drain_position
+            && drain_progress.insert(drain, position + 1).unwrap_or(0) != position
         {
             return Vec::new();
         }
-        let states = self.0.step(contents, access).into_iter();
+        let states = self.0.step(contents, op).into_iter();
         states
             .map(|contents| (contents, drain_progress.clone()))
             .collect()
     }
 }
 
-impl Sequential for OrderedDrains {
+impl Sequential for OrderedDrainModel {
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Self::Op> {
         Some((self.0.operation(f, argument, result)?, None))
     }

@@ -6,25 +6,25 @@
 use std::collections::BTreeMap;
 
 use super::check_result::CheckResult;
-use super::collection::Access;
+use super::collection::CollectionOp;
 use super::operations::Attempt;
 use crate::edn::Value;
 
 /// One addition or removal, and the operation that it belongs to.
-pub(super) type CollectionStep<'a> = (Access, &'a Attempt);
+pub(super) type CollectionStep<'a> = (CollectionOp, &'a Attempt);
 
 /// An element, with the operations that added and removed it.
 #[derive(Clone, Copy)]
 pub(super) struct Element<'a> {
     pub value: &'a Value,
-    pub put: &'a Attempt,
+    pub addition: &'a Attempt,
     pub removal: Option<&'a Attempt>,
 }
 
 impl Element<'_> {
     /// Returns the time from which the element was certainly present.
     pub(super) fn present_from(&self) -> usize {
-        self.put.returned
+        self.addition.returned
     }
 
     /// Returns the time until which the element was certainly present.
@@ -42,9 +42,9 @@ impl Element<'_> {
 pub(super) struct Elements<'a> {
     pub all: Vec<Element<'a>>,
     /// The removals that found the collection empty.
-    pub empty: Vec<&'a Attempt>,
+    pub empty_removals: Vec<&'a Attempt>,
     /// The indeterminate removals, each of which may or may not have removed an element.
-    pub unknown: Vec<&'a Attempt>,
+    pub indeterminate_removals: Vec<&'a Attempt>,
 }
 
 impl<'a> Elements<'a> {
@@ -54,34 +54,38 @@ impl<'a> Elements<'a> {
     ///
     /// Returns a violation if an element was removed at a time when it cannot have been in the
     /// collection.
-    pub(super) fn of(steps: &'a [CollectionStep<'a>]) -> Result<Option<Elements<'a>>, CheckResult> {
+    pub(super) fn from_steps(
+        steps: &'a [CollectionStep<'a>],
+    ) -> Result<Option<Elements<'a>>, CheckResult> {
         let mut elements: BTreeMap<&Value, Element<'a>> = BTreeMap::new();
-        for (access, put) in steps {
-            let Access::Put(value) = access else { continue };
+        for (op, addition) in steps {
+            let CollectionOp::Add(value) = op else {
+                continue;
+            };
             let element = Element {
                 value,
-                put,
+                addition,
                 removal: None,
             };
             if value.is_nil() || elements.insert(value, element).is_some() {
                 return Ok(None);
             }
         }
-        let (mut empty, mut unknown) = (Vec::new(), Vec::new());
-        for (access, removal) in steps {
-            match access {
-                Access::Put(_) => {}
-                Access::Take(None) => unknown.push(*removal),
-                Access::Take(Some(Value::Nil)) => empty.push(*removal),
-                Access::Take(Some(value)) => record_removal(&mut elements, value, removal)?,
+        let (mut empty_removals, mut indeterminate_removals) = (Vec::new(), Vec::new());
+        for (op, removal) in steps {
+            match op {
+                CollectionOp::Add(_) => {}
+                CollectionOp::Remove(None) => indeterminate_removals.push(*removal),
+                CollectionOp::Remove(Some(Value::Nil)) => empty_removals.push(*removal),
+                CollectionOp::Remove(Some(value)) => record_removal(&mut elements, value, removal)?,
             }
         }
         let took_effect =
-            |element: &Element<'_>| element.removal.is_some() || element.put.result.is_some();
+            |element: &Element<'_>| element.removal.is_some() || element.addition.result.is_some();
         Ok(Some(Elements {
             all: elements.into_values().filter(took_effect).collect(),
-            empty,
-            unknown,
+            empty_removals,
+            indeterminate_removals,
         }))
     }
 
@@ -89,70 +93,80 @@ impl<'a> Elements<'a> {
     /// deadline first. Returns whether all deadlines can be met.
     ///
     /// `deadline` returns the time by which an element must be removed to avoid a violation.
-    pub(super) fn account_for_missing(&mut self, deadline: impl Fn(&Element<'a>) -> usize) -> bool {
-        if self.unknown.is_empty() {
+    pub(super) fn assign_indeterminate_removals(
+        &mut self,
+        deadline: impl Fn(&Element<'a>) -> usize,
+    ) -> bool {
+        if self.indeterminate_removals.is_empty() {
             return true;
         }
         let first_empty_result_time = |element: &Element<'_>| {
-            let is_later = |empty: &&&Attempt| empty.invoked > element.present_from();
-            let returned = self
-                .empty
+            let is_later = |removal: &&&Attempt| removal.invoked > element.present_from();
+            let completion_times = self
+                .empty_removals
                 .iter()
                 .filter(is_later)
-                .map(|empty| empty.returned);
-            returned.min().unwrap_or(usize::MAX)
+                .map(|removal| removal.returned);
+            completion_times.min().unwrap_or(usize::MAX)
         };
-        let mut missing: Vec<(usize, usize)> = Vec::new();
+        let mut missing_elements: Vec<(usize, usize)> = Vec::new();
         for (position, element) in self.all.iter().enumerate() {
             if element.removal.is_none() {
-                missing.push((
+                missing_elements.push((
                     deadline(element).min(first_empty_result_time(element)),
                     position,
                 ));
             }
         }
-        missing.sort_unstable();
-        self.unknown.sort_by_key(|unknown| unknown.invoked);
-        let mut all_met = true;
-        for (i, (deadline, position)) in missing.into_iter().enumerate() {
-            self.all[position].removal = self.unknown.get(i).copied();
-            all_met &= self.all[position].present_until() < deadline || deadline == usize::MAX;
+        missing_elements.sort_unstable();
+        self.indeterminate_removals
+            .sort_by_key(|removal| removal.invoked);
+        let mut are_deadlines_met = true;
+        for (i, (deadline, position)) in missing_elements.into_iter().enumerate() {
+            self.all[position].removal = self.indeterminate_removals.get(i).copied();
+            are_deadlines_met &=
+                self.all[position].present_until() < deadline || deadline == usize::MAX;
         }
-        all_met
+        are_deadlines_met
     }
 
     /// Finds a removal that returned nothing, although the collection was certainly nonempty
     /// throughout the operation.
-    pub(super) fn false_empty_result(&self, name: &str) -> Option<CheckResult> {
+    pub(super) fn find_false_empty_result(&self, name: &str) -> Option<CheckResult> {
         let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
         let nonempty_periods =
             split_where_empty(self.all.iter().filter(is_present).copied().collect());
-        for &empty_removal in &self.empty {
-            let (start, returned) = (empty_removal.invoked, empty_removal.returned);
-            let after =
+        for &empty_removal in &self.empty_removals {
+            let (start, end) = (empty_removal.invoked, empty_removal.returned);
+            let next_period =
                 nonempty_periods.partition_point(|(_, group)| group[0].present_from() < start);
-            let Some((until, group)) = after
+            let Some((period_end, group)) = next_period
                 .checked_sub(1)
                 .map(|position| &nonempty_periods[position])
             else {
                 continue;
             };
-            if *until > returned {
+            if *period_end > end {
                 // To shorten the proof, keep only the elements that were removed later than every
                 // element before them.
-                let mut until = 0;
+                let mut latest_removal = 0;
                 let mut proof = group.clone();
                 proof.retain(|element| {
-                    let is_longer = element.present_until() > until;
-                    until = until.max(element.present_until());
-                    is_longer
+                    let is_removed_later = element.present_until() > latest_removal;
+                    latest_removal = latest_removal.max(element.present_until());
+                    is_removed_later
                         && element.present_until() > start
-                        && element.present_from() < returned
+                        && element.present_from() < end
                 });
                 let summary = format!(
                     "the {name} was found empty, although it held an element the whole time"
                 );
-                return Some(invalid("not-empty", summary, Some(empty_removal), proof));
+                return Some(violation_with_proof(
+                    "not-empty",
+                    summary,
+                    Some(empty_removal),
+                    proof,
+                ));
             }
         }
         None
@@ -165,17 +179,17 @@ pub(super) fn split_where_empty<'a>(
     mut elements: Vec<Element<'a>>,
 ) -> Vec<(usize, Vec<Element<'a>>)> {
     elements.sort_by_key(Element::present_from);
-    let mut parts: Vec<(usize, Vec<Element<'a>>)> = Vec::new();
+    let mut groups: Vec<(usize, Vec<Element<'a>>)> = Vec::new();
     for element in elements {
-        match parts.last_mut() {
-            Some((until, part)) if element.present_from() < *until => {
-                *until = element.present_until().max(*until);
-                part.push(element);
+        match groups.last_mut() {
+            Some((period_end, group)) if element.present_from() < *period_end => {
+                *period_end = element.present_until().max(*period_end);
+                group.push(element);
             }
-            _ => parts.push((element.present_until(), vec![element])),
+            _ => groups.push((element.present_until(), vec![element])),
         }
     }
-    parts
+    groups
 }
 
 fn record_removal<'a>(
@@ -185,20 +199,30 @@ fn record_removal<'a>(
 ) -> Result<(), CheckResult> {
     let Some(element) = elements.get_mut(value) else {
         let summary = format!("{value} was removed, but never added");
-        return Err(invalid("unexpected-element", summary, Some(removal), []));
+        return Err(violation_with_proof(
+            "unexpected-element",
+            summary,
+            Some(removal),
+            [],
+        ));
     };
     if element.removal.is_some() {
         let summary = format!("{value} was added once and removed twice");
-        return Err(invalid(
+        return Err(violation_with_proof(
             "duplicate-element",
             summary,
             Some(removal),
             [*element],
         ));
     }
-    if removal.returned < element.put.invoked {
+    if removal.returned < element.addition.invoked {
         let summary = format!("{value} was removed before it was added");
-        return Err(invalid("early-element", summary, Some(removal), [*element]));
+        return Err(violation_with_proof(
+            "early-element",
+            summary,
+            Some(removal),
+            [*element],
+        ));
     }
     element.removal = Some(removal);
     Ok(())
@@ -206,7 +230,7 @@ fn record_removal<'a>(
 
 /// Builds an invalid result. Its proof lists `operation` and the additions and removals of
 /// `elements`.
-pub(super) fn invalid<'a>(
+pub(super) fn violation_with_proof<'a>(
     anomaly: &str,
     summary: String,
     operation: Option<&'a Attempt>,
@@ -214,7 +238,7 @@ pub(super) fn invalid<'a>(
 ) -> CheckResult {
     let element_attempts = elements
         .into_iter()
-        .flat_map(|element| [Some(element.put), element.removal]);
+        .flat_map(|element| [Some(element.addition), element.removal]);
     let mut attempts: Vec<&Attempt> = element_attempts.flatten().chain(operation).collect();
     attempts.sort_by_key(|attempt| attempt.invoked);
     attempts.dedup_by_key(|attempt| attempt.invoked);

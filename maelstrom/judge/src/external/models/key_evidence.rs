@@ -16,7 +16,7 @@ use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
 
 /// The models whose objects return only the initial value or values that a client wrote.
-const MODELS_OF_WRITTEN_VALUES: [&str; 6] = [
+const MODELS_THAT_RETURN_WRITTEN_VALUES: [&str; 6] = [
     "register",
     "cas-register",
     "set",
@@ -27,26 +27,26 @@ const MODELS_OF_WRITTEN_VALUES: [&str; 6] = [
 
 /// Returns the cell (a handle to a value), or `None` if the value is a list. Lists cannot be
 /// compared by cell, because equal lists may be in different cells.
-fn unless_list(cell: Cell, cells: &Cells) -> Option<Cell> {
+fn non_list_cell(cell: Cell, cells: &Cells) -> Option<Cell> {
     cells.as_seq(cell).is_none().then_some(cell)
 }
 
 /// Returns whether the object would have a cross-key read if the field `name` were part of the key.
 /// Returns `None` if that cannot be determined.
-pub(super) fn is_crossed_in_object(
+pub(super) fn has_cross_key_read_in_object(
     object: &Object<'_>,
     model: &str,
     name: u32,
     initial: &Value,
 ) -> Option<bool> {
-    if !MODELS_OF_WRITTEN_VALUES.contains(&model) {
+    if !MODELS_THAT_RETURN_WRITTEN_VALUES.contains(&model) {
         return None;
     }
     let transcript = &object.objects.transcript;
     let cells = &transcript.cells;
     let field_value = |call: &Call| {
         let invocation = &transcript.entries[call.positions[0] as usize];
-        unless_list(transcript.named_field(invocation, name), cells)
+        non_list_cell(transcript.field_value_by_name(invocation, name), cells)
     };
     let mut written_values = HashSet::default();
     for call in object.calls {
@@ -55,7 +55,7 @@ pub(super) fn is_crossed_in_object(
             Role::Cas => *cells.as_seq(call.argument)?.last()?,
             _ => call.argument,
         };
-        written_values.insert((field_value(call)?, unless_list(value, cells)?));
+        written_values.insert((field_value(call)?, non_list_cell(value, cells)?));
     }
     let initial = cells.find(initial);
     let is_read = |call: &&Call| object.role(call) == Role::Query && call.outcome == Kind::Ok;
@@ -68,9 +68,9 @@ pub(super) fn is_crossed_in_object(
         };
         for &value in read_values
             .iter()
-            .filter(|it| !it.is_nothing() && Some(**it) != initial)
+            .filter(|value| !value.is_nothing() && Some(**value) != initial)
         {
-            if !written_values.contains(&(field_value(call)?, unless_list(value, cells)?)) {
+            if !written_values.contains(&(field_value(call)?, non_list_cell(value, cells)?)) {
                 return Some(true);
             }
         }
@@ -81,17 +81,17 @@ pub(super) fn is_crossed_in_object(
 /// Returns whether any transaction would have a cross-key read if the field `name` were part of the
 /// key. `operations` yields the invocation and the completion of each transaction. Returns `None`
 /// unless all micro-operations are lists such as `[:r k v]`.
-pub(super) fn is_crossed_in_transactions<'t>(
+pub(super) fn has_cross_key_read_in_transactions<'t>(
     transcript: &Transcript,
     operations: impl Iterator<Item = (&'t Entry, &'t Entry)>,
-    write: &str,
+    write_name: &str,
     name: u32,
     initial: &Value,
 ) -> Option<bool> {
     let cells = &transcript.cells;
     let (mut written_values, mut read_values) = (HashSet::default(), Vec::new());
     for (invocation, completion) in operations {
-        let field_value = unless_list(transcript.named_field(invocation, name), cells)?;
+        let field_value = non_list_cell(transcript.field_value_by_name(invocation, name), cells)?;
         let is_ok = completion.kind == Some(Kind::Ok);
         for step in cells.as_seq(if is_ok {
             completion.value
@@ -101,13 +101,13 @@ pub(super) fn is_crossed_in_transactions<'t>(
             let &[function, key, value] = cells.as_seq(*step)? else {
                 return None;
             };
-            let key = unless_list(key, cells)?;
+            let key = non_list_cell(key, cells)?;
             if step_name(
-                transcript.dialect.operation(cells.as_name(function)?),
-                write,
-            )? == write
+                transcript.dialect.map_operation(cells.as_name(function)?),
+                write_name,
+            )? == write_name
             {
-                written_values.insert([field_value, key, unless_list(value, cells)?]);
+                written_values.insert([field_value, key, non_list_cell(value, cells)?]);
             } else if is_ok {
                 let last = cells.as_seq(value).map_or(Some(&value), <[Cell]>::last);
                 read_values.extend(last.map(|value| [field_value, key, *value]));
@@ -119,8 +119,8 @@ pub(super) fn is_crossed_in_transactions<'t>(
         .and_then(<[Value]>::last)
         .unwrap_or(initial);
     let initial = cells.find(initial);
-    let is_crossed = |read @ [.., value]: [Cell; 3]| {
+    let is_cross_key_read = |read @ [.., value]: [Cell; 3]| {
         !value.is_nothing() && Some(value) != initial && !written_values.contains(&read)
     };
-    Some(read_values.into_iter().any(is_crossed))
+    Some(read_values.into_iter().any(is_cross_key_read))
 }

@@ -6,7 +6,7 @@ use std::sync::mpsc;
 use std::thread;
 
 use super::objects::Objects;
-use super::{CheckObject, Settings};
+use super::{ObjectChecker, Settings};
 use crate::check::{Analysis, Finding, OnKey, Verdict};
 use crate::edn::Value;
 
@@ -25,7 +25,7 @@ type KeyAnalysis = Box<dyn Analysis + Send>;
 /// Checks each object on its own.
 pub(super) fn check_each_object(
     objects: &Objects<'_>,
-    checker: CheckObject,
+    checker: ObjectChecker,
     settings: &Settings,
     on_key: Option<OnKey<'_>>,
 ) -> Box<dyn Analysis> {
@@ -33,50 +33,52 @@ pub(super) fn check_each_object(
     if objects.len() == 1 && objects.get(0).key().is_none() {
         return analyses.remove(0).1;
     }
-    let unchecked = objects.without_key.map(|operation| {
+    let unchecked_reason = objects.first_keyless_operation.map(|operation| {
         format!(
             "operation {operation} has no key although other operations do, so it was not checked"
         )
     });
-    let keys = analyses.into_iter().map(|(number, analysis)| {
-        let key = objects.get(number).key();
+    let keys = analyses.into_iter().map(|(index, analysis)| {
+        let key = objects.get(index).key();
         (key.unwrap_or_default(), analysis)
     });
-    Box::new(Keyed::new(keys.collect(), unchecked))
+    Box::new(KeyedAnalysis::new(keys.collect(), unchecked_reason))
 }
 
 /// Checks all objects, and returns each analysis with the index of its object.
 fn check_all(
     objects: &Objects<'_>,
-    checker: CheckObject,
+    checker: ObjectChecker,
     settings: &Settings,
     on_key: Option<OnKey<'_>>,
 ) -> Vec<(usize, KeyAnalysis)> {
-    let threads = match objects.transcript.len() < PARALLEL_MIN_ENTRIES {
-        true => 1,
-        false => thread::available_parallelism().map_or(1, usize::from),
+    let thread_count = if objects.transcript.len() < PARALLEL_MIN_ENTRIES {
+        1
+    } else {
+        thread::available_parallelism().map_or(1, usize::from)
     };
-    let next = AtomicUsize::new(0);
+    let next_index = AtomicUsize::new(0);
     let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
-        for _ in 0..threads.min(MAX_THREADS).min(objects.len()) {
-            let (sender, next) = (sender.clone(), &next);
-            let work = move || {
-                let numbers = || Some(next.fetch_add(1, Ordering::Relaxed));
-                let numbers = std::iter::from_fn(numbers).take_while(|next| *next < objects.len());
-                for number in numbers {
-                    let analysis = checker(&objects.get(number), settings);
+        for _ in 0..thread_count.min(MAX_THREADS).min(objects.len()) {
+            let (sender, next_index) = (sender.clone(), &next_index);
+            let run_worker = move || {
+                let indices = || Some(next_index.fetch_add(1, Ordering::Relaxed));
+                let indices =
+                    std::iter::from_fn(indices).take_while(|index| *index < objects.len());
+                for index in indices {
+                    let analysis = checker(&objects.get(index), settings);
                     // The receiver stays open until all workers have finished.
-                    let _ = sender.send((number, analysis));
+                    let _ = sender.send((index, analysis));
                 }
             };
             let builder = thread::Builder::new().stack_size(STACK_BYTES);
-            let worker = builder.spawn_scoped(scope, work);
+            let worker = builder.spawn_scoped(scope, run_worker);
             worker.expect("spawning a checker thread succeeds");
         }
         drop(sender);
-        let report = |(number, analysis): &(usize, KeyAnalysis)| {
-            if let (Some(on_key), Some(key)) = (on_key, objects.get(*number).key()) {
+        let report = |(index, analysis): &(usize, KeyAnalysis)| {
+            if let (Some(on_key), Some(key)) = (on_key, objects.get(*index).key()) {
                 on_key(&key, analysis.verdict());
             }
         };
@@ -86,43 +88,47 @@ fn check_all(
 
 /// The analysis of a history of several objects.
 #[derive(Debug)]
-struct Keyed {
+struct KeyedAnalysis {
     /// The key and analysis of each object, sorted by key.
     keys: Vec<(Value, KeyAnalysis)>,
     /// An explanation for the user, if some operations were not checked.
-    unchecked: Option<String>,
+    unchecked_reason: Option<String>,
 }
 
-impl Keyed {
-    fn new(mut keys: Vec<(Value, KeyAnalysis)>, unchecked: Option<String>) -> Keyed {
+impl KeyedAnalysis {
+    fn new(mut keys: Vec<(Value, KeyAnalysis)>, unchecked_reason: Option<String>) -> KeyedAnalysis {
         keys.sort_by(|(a, _), (b, _)| a.cmp(b));
-        Keyed { keys, unchecked }
+        KeyedAnalysis {
+            keys,
+            unchecked_reason,
+        }
     }
 }
 
 /// Prefixes a message with the key of its object, unless the message already names the key.
-fn with_key(key: &Value, text: &str) -> String {
+fn prefix_with_key(key: &Value, text: &str) -> String {
     let name = format!("key {key}");
-    match text.contains(&name) {
-        true => text.to_owned(),
-        false => format!("{name}: {text}"),
+    if text.contains(&name) {
+        text.to_owned()
+    } else {
+        format!("{name}: {text}")
     }
 }
 
 /// Returns the results of one object as EDN. The register checker nests its results under the key,
 /// so this function removes that nesting.
-fn results(key: &Value, analysis: &KeyAnalysis) -> Value {
+fn object_results(key: &Value, analysis: &KeyAnalysis) -> Value {
     let results = analysis.to_edn();
-    let for_key = results
+    let nested_results = results
         .get("results")
         .and_then(|keys| keys.as_map()?.get(key).cloned());
-    for_key.unwrap_or(results)
+    nested_results.unwrap_or(results)
 }
 
-impl Analysis for Keyed {
+impl Analysis for KeyedAnalysis {
     fn verdict(&self) -> Verdict {
         let keys = self.keys.iter().map(|(_, analysis)| analysis.verdict());
-        keys.chain(self.unchecked.iter().map(|_| Verdict::Unknown))
+        keys.chain(self.unchecked_reason.iter().map(|_| Verdict::Unknown))
             .max()
             .unwrap_or_default()
     }
@@ -134,15 +140,15 @@ impl Analysis for Keyed {
     }
 
     fn to_edn(&self) -> Value {
-        let invalid = self
+        let invalid_keys = self
             .keys
             .iter()
             .filter(|(_, analysis)| analysis.verdict() == Verdict::Invalid);
-        let failures = Value::vector(invalid.map(|(key, _)| key.clone()));
+        let failures = Value::vector(invalid_keys.map(|(key, _)| key.clone()));
         let keys = self
             .keys
             .iter()
-            .map(|(key, analysis)| (key.clone(), results(key, analysis)));
+            .map(|(key, analysis)| (key.clone(), object_results(key, analysis)));
         Value::map([
             ("valid?", self.verdict().to_edn()),
             ("results", Value::Map(keys.collect())),
@@ -151,24 +157,25 @@ impl Analysis for Keyed {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let for_key = |(key, analysis): &(Value, KeyAnalysis)| {
+        let findings_for_key = |(key, analysis): &(Value, KeyAnalysis)| {
             let mut findings = analysis.findings();
             findings
                 .iter_mut()
-                .for_each(|finding| finding.text = with_key(key, &finding.text));
+                .for_each(|finding| finding.text = prefix_with_key(key, &finding.text));
             findings
         };
-        self.keys.iter().flat_map(for_key).collect()
+        self.keys.iter().flat_map(findings_for_key).collect()
     }
 
     fn explanation(&self) -> Option<String> {
-        let explain =
-            |(key, analysis): &(Value, KeyAnalysis)| Some(with_key(key, &analysis.explanation()?));
+        let explain = |(key, analysis): &(Value, KeyAnalysis)| {
+            Some(prefix_with_key(key, &analysis.explanation()?))
+        };
         let texts: Vec<String> = self
             .keys
             .iter()
             .filter_map(explain)
-            .chain(self.unchecked.clone())
+            .chain(self.unchecked_reason.clone())
             .collect();
         (!texts.is_empty()).then(|| texts.join("\n"))
     }

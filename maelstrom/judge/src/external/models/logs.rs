@@ -1,7 +1,7 @@
 //! Checks Kafka-style logs.
 
 use super::check_result::{CheckResult, WithRemarks};
-use super::{Options, unknown_operation};
+use super::{Options, unknown_operation_result};
 use crate::check::{Analysis, log};
 use crate::history::{History, Kind};
 
@@ -14,15 +14,17 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
             || ["assign", "subscribe", "crash"].contains(&f)
             || f.starts_with("debug")
     };
-    if let Some(operation) = history.clients().find(|it| !is_known(&it.f)) {
-        return Box::new(unknown_operation(
+    if let Some(operation) = history.clients().find(|operation| !is_known(&operation.f)) {
+        return Box::new(unknown_operation_result(
             operation.index,
             &operation.f,
             "log",
             &["send", "poll", "assign"],
         ));
     }
-    if !(history.clients()).any(|it| it.kind == Kind::Ok && is_transactional(&it.f)) {
+    if !(history.clients())
+        .any(|operation| operation.kind == Kind::Ok && is_transactional(&operation.f))
+    {
         return Box::new(CheckResult::unknown(
             "no send or poll succeeded, so nothing was tested",
         ));

@@ -60,7 +60,7 @@ use self::reorder::Order;
 use self::weaker::WeakerModelCheck;
 use crate::check::{Analysis, OnKey, Verdict};
 use crate::edn::Value;
-use crate::external::reader::{Choice, Transcript, option};
+use crate::external::reader::{CliOption, Transcript, option};
 use crate::history::{History, Kind};
 
 pub use self::catalog::{MODELS, find};
@@ -80,22 +80,22 @@ pub struct NamedModel {
     checker: Checker,
 }
 
-type CheckObject = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
+type ObjectChecker = fn(&Object<'_>, &Settings) -> Box<dyn Analysis + Send>;
 
-type CheckTogether = fn(&Objects<'_>, &Settings, Order) -> CheckResult;
+type MultiObjectChecker = fn(&Objects<'_>, &Settings, Order) -> CheckResult;
 
-type CheckWhole = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
+type HistoryChecker = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
 /// How a model checks a history.
 enum Checker {
     /// Checks each object separately. The second function, if any, checks all objects together in
     /// an order that ignores real time.
-    Objects(CheckObject, Option<CheckTogether>),
+    Objects(ObjectChecker, Option<MultiObjectChecker>),
     /// Checks all operations together.
-    Whole(CheckWhole),
+    EntireHistory(HistoryChecker),
     /// Checks all transactions together. The string names the write micro-operation: `w` or
     /// `append`.
-    Transactions(&'static str, CheckWhole),
+    Transactions(&'static str, HistoryChecker),
 }
 
 /// Where a history records the key of each operation.
@@ -193,14 +193,14 @@ impl NamedModel {
     /// The verdict is unknown if the history is not well-formed, or contains an operation that the
     /// model does not define. The explanation then names the first such operation.
     pub fn check(&self, history: &History, options: &Options<'_>) -> Box<dyn Analysis> {
-        if let Some(reason) = consistency::unsupported(self, options) {
+        if let Some(reason) = consistency::unsupported_option_error(self, options) {
             return Box::new(CheckResult::unknown(reason));
         }
         match self.checker {
-            Checker::Whole(checker) => check_whole(history, checker, options),
-            Checker::Transactions(write, checker) => {
-                steps::check(history, write, &Transcript::default(), |history| {
-                    check_whole(history, checker, options)
+            Checker::EntireHistory(checker) => check_entire_history(history, checker, options),
+            Checker::Transactions(write_name, checker) => {
+                steps::check(history, write_name, &Transcript::default(), |history| {
+                    check_entire_history(history, checker, options)
                 })
             }
             Checker::Objects(..) => self.check_transcript(&Transcript::from(history), options),
@@ -215,33 +215,39 @@ impl NamedModel {
         transcript: &Transcript,
         options: &Options<'_>,
     ) -> Box<dyn Analysis> {
-        if let Some(reason) = consistency::unsupported(self, options) {
+        if let Some(reason) = consistency::unsupported_option_error(self, options) {
             return Box::new(CheckResult::unknown(reason));
         }
         if options.strict {
-            let inferred = self
-                .choices(transcript, options)
+            let inferred_options = self
+                .cli_options(transcript, options)
                 .into_iter()
-                .filter(|it| it.is_inferred);
-            let missing: Vec<String> = inferred.map(|choice| choice.option).collect();
-            if !missing.is_empty() {
+                .filter(|cli_option| cli_option.is_inferred);
+            let missing_options: Vec<String> = inferred_options
+                .map(|cli_option| cli_option.option)
+                .collect();
+            if !missing_options.is_empty() {
                 return Box::new(CheckResult::unknown(format!(
                     "--strict allows no inference, and this history needs more options; without --strict they would be: {}",
-                    missing.join(" ")
+                    missing_options.join(" ")
                 )));
             }
         }
-        let questions = questions::of(self, transcript, options);
+        let questions = questions::find_questions(self, transcript, options);
         // Disable the progress callbacks if the meaning of an unrecognized field could change the
         // result. Otherwise the caller could report a premature result on a timeout.
-        let open_questions = || questions.iter().filter(|it| it.impact != Impact::Remark);
+        let open_questions = || {
+            questions
+                .iter()
+                .filter(|question| question.impact != Impact::Remark)
+        };
         let options = &Options {
             on_key: options
                 .on_key
-                .filter(|_| open_questions().all(|it| it.implies_invalid)),
+                .filter(|_| open_questions().all(|question| question.implies_invalid)),
             on_search: options
                 .on_search
-                .filter(|_| open_questions().all(|it| it.impact == Impact::Invalid)),
+                .filter(|_| open_questions().all(|question| question.impact == Impact::Invalid)),
             ..options.clone()
         };
         let analysis = self.check_with_ties(transcript, options);
@@ -252,29 +258,29 @@ impl NamedModel {
     /// The result covers the transcript's dialect, and every setting that had to be inferred
     /// because `options` does not specify it.
     pub fn dialect(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<String> {
-        let choices = self.choices(transcript, options).into_iter();
-        choices.map(|choice| choice.option).collect()
+        let cli_options = self.cli_options(transcript, options).into_iter();
+        cli_options.map(|cli_option| cli_option.option).collect()
     }
 
-    fn choices(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<Choice> {
-        let mut choices = transcript.dialect.choices();
+    fn cli_options(&self, transcript: &Transcript, options: &Options<'_>) -> Vec<CliOption> {
+        let mut cli_options = transcript.dialect.cli_options();
         match self.checker {
             Checker::Objects(..) => {
                 let options = Options {
                     strict: true,
                     ..options.clone()
                 };
-                let objects = Objects::of(transcript, self, &options);
-                choices.extend(objects.map_or(Vec::new(), |objects| objects.choices));
+                let objects = Objects::new(transcript, self, &options);
+                cli_options.extend(objects.map_or(Vec::new(), |objects| objects.cli_options));
             }
-            Checker::Transactions(write, _) => {
-                choices.extend(steps::choices(transcript, write));
+            Checker::Transactions(write_name, _) => {
+                cli_options.extend(steps::cli_options(transcript, write_name));
             }
-            Checker::Whole(_) => {}
+            Checker::EntireHistory(_) => {}
         }
         let mut seen = BTreeSet::new();
-        choices.retain(|choice| seen.insert(choice.option.clone()));
-        choices
+        cli_options.retain(|cli_option| seen.insert(cli_option.option.clone()));
+        cli_options
     }
 
     /// Checks a transcript that may contain ties, where one operation ends at the same time as
@@ -307,31 +313,33 @@ impl NamedModel {
 
     fn run_checker(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let mut notes = transcript.notes().to_vec();
-        let mut unresolved = transcript.unresolved.clone();
+        let mut unknown_response_hint = transcript.unknown_response_hint.clone();
         // Disable `on_search` if a response could not be interpreted. Otherwise the caller could report
         // the history as valid on a timeout.
         let options = &Options {
-            on_search: options.on_search.filter(|_| unresolved.is_none()),
+            on_search: options
+                .on_search
+                .filter(|_| unknown_response_hint.is_none()),
             ..options.clone()
         };
-        let analysis = match (&transcript.obstacle, &self.checker) {
-            (Some(obstacle), _) => Box::new(CheckResult::unknown(obstacle.clone())),
-            (None, Checker::Whole(checker)) => {
-                check_whole(&transcript.to_history_of_answers(), *checker, options)
+        let analysis = match (&transcript.fatal_problem, &self.checker) {
+            (Some(fatal_problem), _) => Box::new(CheckResult::unknown(fatal_problem.clone())),
+            (None, Checker::EntireHistory(checker)) => {
+                check_entire_history(&transcript.to_history_with_responses(), *checker, options)
             }
-            (None, Checker::Transactions(write, checker)) => {
-                let history = transcript.to_history_of_answers();
-                steps::check(&history, write, transcript, |history| {
-                    check_whole(history, *checker, options)
+            (None, Checker::Transactions(write_name, checker)) => {
+                let history = transcript.to_history_with_responses();
+                steps::check(&history, write_name, transcript, |history| {
+                    check_entire_history(history, *checker, options)
                 })
             }
-            (None, Checker::Objects(checker, search)) => self.objects(
+            (None, Checker::Objects(checker, search)) => self.check_objects(
                 transcript,
                 *checker,
                 *search,
                 options,
                 &mut notes,
-                &mut unresolved,
+                &mut unknown_response_hint,
             ),
         };
         // Operations with an uninterpreted response were checked as indeterminate, so a violation
@@ -339,63 +347,74 @@ impl NamedModel {
         // result can change if some reads are ignored.
         let needs_final_reads = self.name == "log"
             || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
-        let analysis = match unresolved {
-            Some(unresolved) if analysis.verdict() != Verdict::Invalid || needs_final_reads => {
-                Box::new(CheckResult::unknown(unresolved))
+        let analysis = match unknown_response_hint {
+            Some(unknown_response_hint)
+                if analysis.verdict() != Verdict::Invalid || needs_final_reads =>
+            {
+                Box::new(CheckResult::unknown(unknown_response_hint))
             }
             _ => analysis,
         };
-        match notes.is_empty() {
-            true => analysis,
-            false => Box::new(WithRemarks(notes, analysis)),
+        if notes.is_empty() {
+            analysis
+        } else {
+            Box::new(WithRemarks(notes, analysis))
         }
     }
 
-    fn objects(
+    fn check_objects(
         &self,
         transcript: &Transcript,
-        checker: CheckObject,
-        search: Option<CheckTogether>,
+        checker: ObjectChecker,
+        search: Option<MultiObjectChecker>,
         options: &Options<'_>,
         notes: &mut Vec<String>,
-        unresolved: &mut Option<String>,
+        unknown_response_hint: &mut Option<String>,
     ) -> Box<dyn Analysis> {
-        let objects = match Objects::of(transcript, self, options) {
+        let objects = match Objects::new(transcript, self, options) {
             Ok(objects) => objects,
             Err(unknown) => return unknown,
         };
-        *unresolved = unresolved.take().or(objects.unresolved.clone());
+        *unknown_response_hint = unknown_response_hint
+            .take()
+            .or(objects.unknown_response_hint.clone());
         notes.extend_from_slice(&objects.notes);
         notes.extend(
             transcript
                 .lacks_invocations
-                .then(|| WITHOUT_REAL_TIME.to_owned()),
+                .then(|| NO_REAL_TIME_NOTE.to_owned()),
         );
-        if objects.len() == 0 && objects.without_key.is_none() {
-            return Box::new(empty_history());
+        if objects.len() == 0 && objects.first_keyless_operation.is_none() {
+            return Box::new(empty_history_result());
         }
-        let Some(search) = search.filter(|_| consistency::is_weaker(options)) else {
+        let Some(search) = search.filter(|_| consistency::is_weaker_than_linearizability(options))
+        else {
             return check_each_object(&objects, checker, &Settings::new(options), options.on_key);
         };
-        let weaker = WeakerModelCheck {
+        let weaker_check = WeakerModelCheck {
             model: self,
             objects: &objects,
             checker,
             search,
             options,
             lacks_invocations: transcript.lacks_invocations,
-            linearizable: OnceCell::new(),
+            linearizability_result: OnceCell::new(),
         };
-        weaker.check()
+        weaker_check.check()
     }
 }
 
-const WITHOUT_REAL_TIME: &str = "the history has completions only, so it was checked without real time; if its \
+const NO_REAL_TIME_NOTE: &str = "the history has completions only, so it was checked without real time; if its \
                                  entries record when operations began and ended, name these fields with --field \
                                  start=NAME and --field end=NAME or duration=NAME";
 
 /// Returns the verdict for a history with an operation that the model does not define.
-fn unknown_operation(index: usize, name: &str, model: &str, known_names: &[&str]) -> CheckResult {
+fn unknown_operation_result(
+    index: usize,
+    name: &str,
+    model: &str,
+    known_names: &[&str],
+) -> CheckResult {
     CheckResult::unknown(format!(
         "operation {index} is called {name:?}, and the operations of {model} are {}: if it is one of these, map it \
          with an option such as {}",
@@ -404,26 +423,31 @@ fn unknown_operation(index: usize, name: &str, model: &str, known_names: &[&str]
     ))
 }
 
-fn empty_history() -> CheckResult {
+fn empty_history_result() -> CheckResult {
     CheckResult::unknown("the history has no operations, so nothing was tested")
 }
 
 /// Checks all operations together.
-fn check_whole(history: &History, checker: CheckWhole, options: &Options<'_>) -> Box<dyn Analysis> {
+fn check_entire_history(
+    history: &History,
+    checker: HistoryChecker,
+    options: &Options<'_>,
+) -> Box<dyn Analysis> {
     let mut clients = history.clients().peekable();
     if clients.peek().is_none() {
-        return Box::new(empty_history());
+        return Box::new(empty_history_result());
     }
     // Without invocations, a history has no real-time order.
-    let has_times = clients.any(|operation| operation.kind == Kind::Invoke);
+    let has_invocations = clients.any(|operation| operation.kind == Kind::Invoke);
     if let Err(not_well_formed) = history.well_formed()
-        && has_times
+        && has_invocations
     {
         return Box::new(not_well_formed);
     }
     let analysis = checker(history, options);
-    match has_times {
-        true => analysis,
-        false => Box::new(WithRemarks(vec![WITHOUT_REAL_TIME.to_owned()], analysis)),
+    if has_invocations {
+        analysis
+    } else {
+        Box::new(WithRemarks(vec![NO_REAL_TIME_NOTE.to_owned()], analysis))
     }
 }

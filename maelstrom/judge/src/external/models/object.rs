@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use super::check_result::{CheckResult, MAX_LISTED, list};
+use super::check_result::{CheckResult, MAX_LISTED_OPERATIONS, format_operation_list};
 use super::objects::Object;
 use super::operations::Attempt;
 use crate::check::Analysis;
@@ -11,11 +11,11 @@ use crate::edn::Value;
 
 /// The number of configurations that a search visits before it gives up. Exhausting this budget
 /// takes a few seconds and, with small states, a few hundred megabytes.
-const BUDGET: usize = 2_000_000;
+const SEARCH_BUDGET: usize = 2_000_000;
 
-/// The budget per call for long histories. The search uses the larger of [`BUDGET`] and this value
+/// The budget per call for long histories. The search uses the larger of [`SEARCH_BUDGET`] and this value
 /// times the number of calls.
-const BUDGET_PER_CALL: usize = 10;
+const SEARCH_BUDGET_PER_CALL: usize = 10;
 
 /// An explanation omits the object's possible states if their description is longer than this many
 /// characters.
@@ -55,7 +55,7 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
                 Some(op) => Ok((op, attempt)),
                 None => Err(CheckResult::unknown(format!(
                     "no {f} has this value: {}",
-                    attempt.line()
+                    attempt.describe()
                 ))),
             }
         };
@@ -94,7 +94,7 @@ pub(super) fn check_steps<M: Sequential>(
         returned: attempt.result.is_some().then_some(attempt.returned),
     });
     let calls: Vec<Call<M::Op>> = calls.collect();
-    let budget = BUDGET.max(BUDGET_PER_CALL * calls.len());
+    let budget = SEARCH_BUDGET.max(SEARCH_BUDGET_PER_CALL * calls.len());
     match search(model, &calls, &mut |visited_count| visited_count < budget) {
         Answer::Order(order) => CheckResult {
             order: order.iter().map(|call| calls[*call].invoked).collect(),
@@ -109,7 +109,7 @@ pub(super) fn check_steps<M: Sequential>(
             stuck,
             states,
         } => {
-            let describe_call = |call: usize| steps[call].1.line();
+            let describe_call = |call: usize| steps[call].1.describe();
             let mut text = format!(
                 "{name} is not linearizable: {} fits no order of the operations.",
                 describe_call(stuck)
@@ -123,11 +123,13 @@ pub(super) fn check_steps<M: Sequential>(
                 text += "\nThese operations contradict each other, whatever others did:";
                 // If there are too many calls, list the latest ones, which are closest to the call
                 // that could not be linearized.
-                let omitted_count = conflicting_calls.len().saturating_sub(MAX_LISTED);
+                let omitted_count = conflicting_calls
+                    .len()
+                    .saturating_sub(MAX_LISTED_OPERATIONS);
                 if omitted_count > 0 {
                     text += &format!("\n  … {omitted_count} that began earlier");
                 }
-                text += &list(
+                text += &format_operation_list(
                     conflicting_calls[omitted_count..]
                         .iter()
                         .map(|&call| describe_call(call)),

@@ -8,12 +8,12 @@ use foldhash::HashMap;
 use super::canonical::{Call, OperationSplitter, cas_arguments};
 use super::check_result::CheckResult;
 use super::operations::{Attempt, Function, Role, find};
-use super::replies::Replies;
-use super::survey::Survey;
-use super::{Keys, NamedModel, Options, unknown_operation, wrapping};
+use super::replies::ResponseMeanings;
+use super::survey::Conventions;
+use super::{Keys, NamedModel, Options, unknown_operation_result, wrapping};
 use crate::check::Analysis;
 use crate::edn::{Cell, Value};
-use crate::external::reader::{Choice, Entry, Field, Transcript, option};
+use crate::external::reader::{CliOption, Entry, Field, Transcript, option};
 use crate::history::{History, Kind, Operation, Process};
 
 /// The objects of a file.
@@ -27,31 +27,31 @@ pub(super) struct Objects<'t> {
     pub notes: Vec<String>,
     /// The command-line options that reproduce the inferred settings. The list is complete only
     /// under [`Options::strict`].
-    pub choices: Vec<Choice>,
+    pub cli_options: Vec<CliOption>,
     /// A message that asks the user to define an unrecognized response, and suggests options for
     /// doing so.
-    pub unresolved: Option<String>,
+    pub unknown_response_hint: Option<String>,
     /// The location of the keys.
     pub keys: Keys,
     /// The index of the first operation that lacks a key, in a file with keys.
-    pub without_key: Option<usize>,
+    pub first_keyless_operation: Option<usize>,
     /// Whether the file explicitly marks reads that found nothing.
-    pub marks_not_found: bool,
+    pub has_explicit_not_found: bool,
 }
 
 /// The operations of a file: each invocation paired with its completion and resolved to a function
 /// of the model.
-pub(super) struct Pairing {
+pub(super) struct PairedOperations {
     pub functions: &'static [Function],
     /// For each operation, the positions of its two entries and the index of its function.
     operations: Vec<([u32; 2], u8)>,
     /// The `--operation` options that map the file's operation names to the model's functions.
-    choices: Vec<Choice>,
+    cli_options: Vec<CliOption>,
 }
 
 /// An invocation and its completion, as recorded in the file.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Pair<'t> {
+pub(super) struct OperationPair<'t> {
     /// The index of the function in the model's list of functions.
     pub function: usize,
     pub role: Role,
@@ -61,18 +61,18 @@ pub(super) struct Pair<'t> {
     pub completion: &'t Entry,
 }
 
-impl Pair<'_> {
+impl OperationPair<'_> {
     /// Returns an additional field of the invocation, falling back to the completion.
-    pub fn field(&self, field: Field, transcript: &Transcript) -> Cell {
-        match transcript.field(self.invocation, field) {
-            Cell::ABSENT => transcript.field(self.completion, field),
+    pub fn field_value(&self, field: Field, transcript: &Transcript) -> Cell {
+        match transcript.field_value(self.invocation, field) {
+            Cell::ABSENT => transcript.field_value(self.completion, field),
             value => value,
         }
     }
 
     /// Returns whether the file records a single value for the whole operation, and that value is
     /// the response.
-    pub fn is_answer(&self, transcript: &Transcript) -> bool {
+    pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
         let is_flag = || {
             let value = transcript.cells.value(self.invocation.value);
             value.as_name().is_none_or(|name| name.len() > 1)
@@ -83,8 +83,11 @@ impl Pair<'_> {
     }
 }
 
-impl Pairing {
-    fn of(transcript: &Transcript, model: &NamedModel) -> Result<Pairing, Box<dyn Analysis>> {
+impl PairedOperations {
+    fn new(
+        transcript: &Transcript,
+        model: &NamedModel,
+    ) -> Result<PairedOperations, Box<dyn Analysis>> {
         let (counterparts, is_well_formed) = transcript.pairs();
         // A cache of the model's function for each interned operation name.
         let mut function_cache: Vec<Option<u8>> = Vec::new();
@@ -94,36 +97,36 @@ impl Pairing {
                 return Ok(*function);
             }
             function_cache.resize(function_cache.len().max(name + 1), None);
-            function_of(entry, transcript, model)
+            find_function_index(entry, transcript, model)
                 .inspect(|function| function_cache[name] = Some(*function))
         };
-        let (mut operations, mut do_functions_match) =
+        let (mut operations, mut are_functions_equal) =
             (Vec::with_capacity(counterparts.len() / 2), true);
         for ((invocation, position), completion) in
             transcript.entries.iter().zip(0..).zip(counterparts)
         {
             if invocation.kind == Some(Kind::Invoke) && invocation.client().is_some() {
                 let function_index = function(invocation)?;
-                do_functions_match &=
+                are_functions_equal &=
                     function_index == function(&transcript.entries[completion as usize])?;
                 operations.push(([position, completion], function_index));
             }
         }
-        if !is_well_formed || !do_functions_match {
+        if !is_well_formed || !are_functions_equal {
             let well_formed = transcript.to_history().well_formed();
             return Err(Box::new(
                 well_formed.expect_err("some completion does not fit its invocation"),
             ));
         }
-        let choices = (0..).zip(function_cache).filter_map(|(name, function)| {
+        let cli_options = (0..).zip(function_cache).filter_map(|(name, function)| {
             let (name, meaning) = (
                 transcript.cells.interned(name),
                 model.functions[usize::from(function?)].name,
             );
-            (**name != *meaning).then(|| Choice::inferred(option("operation", meaning, name)))
+            (**name != *meaning).then(|| CliOption::inferred(option("operation", meaning, name)))
         });
-        Ok(Pairing {
-            choices: choices.collect(),
+        Ok(PairedOperations {
+            cli_options: cli_options.collect(),
             functions: model.functions,
             operations,
         })
@@ -133,14 +136,16 @@ impl Pairing {
     pub fn pairs<'t>(
         &'t self,
         transcript: &'t Transcript,
-    ) -> impl Iterator<Item = Pair<'t>> + Clone {
-        self.operations.iter().map(|&(positions, function)| Pair {
-            function: function.into(),
-            role: self.functions[usize::from(function)].role,
-            positions,
-            invocation: &transcript.entries[positions[0] as usize],
-            completion: &transcript.entries[positions[1] as usize],
-        })
+    ) -> impl Iterator<Item = OperationPair<'t>> + Clone {
+        self.operations
+            .iter()
+            .map(|&(positions, function)| OperationPair {
+                function: function.into(),
+                role: self.functions[usize::from(function)].role,
+                positions,
+                invocation: &transcript.entries[positions[0] as usize],
+                completion: &transcript.entries[positions[1] as usize],
+            })
     }
 }
 
@@ -154,87 +159,98 @@ pub(super) struct Object<'o> {
 
 impl<'t> Objects<'t> {
     /// Groups the operations of a transcript by object.
-    pub fn of(
+    pub fn new(
         transcript: &'t Transcript,
         model: &NamedModel,
         options: &Options<'_>,
     ) -> Result<Objects<'t>, Box<dyn Analysis>> {
-        let mut transcript = match transcript.lacks_invocations {
-            true => Cow::Owned(transcript.with_invocations()),
-            false => Cow::Borrowed(transcript),
+        let mut transcript = if transcript.lacks_invocations {
+            Cow::Owned(transcript.with_invocations())
+        } else {
+            Cow::Borrowed(transcript)
         };
-        let pairing = Pairing::of(&transcript, model)?;
-        let (mut notes, mut choices) = (Vec::new(), pairing.choices.clone());
-        let keys = wrapping::unwrap(&mut transcript, &pairing, options, &mut notes, &mut choices)
-            .map_err(|question| {
-            Box::new(CheckResult::unknown(question)) as Box<dyn Analysis>
-        })?;
-        let survey = Survey::of(
+        let paired_operations = PairedOperations::new(&transcript, model)?;
+        let (mut notes, mut cli_options) = (Vec::new(), paired_operations.cli_options.clone());
+        let keys = wrapping::unwrap_arguments(
+            &mut transcript,
+            &paired_operations,
+            options,
+            &mut notes,
+            &mut cli_options,
+        )
+        .map_err(|question| Box::new(CheckResult::unknown(question)) as Box<dyn Analysis>)?;
+        let conventions = Conventions::infer(
             &transcript,
-            &pairing,
+            &paired_operations,
             options.keys.or(keys),
             options,
             &mut notes,
         );
-        choices.extend(survey.choices(
+        cli_options.extend(conventions.cli_options(
             &transcript,
-            &pairing,
+            &paired_operations,
             options,
             keys.is_some() || !notes.is_empty(),
         ));
-        let replies = Replies::of(&mut transcript, &pairing, &survey, options, &mut notes);
+        let responses = ResponseMeanings::new(
+            &mut transcript,
+            &paired_operations,
+            &conventions,
+            options,
+            &mut notes,
+        );
         let splitter = OperationSplitter {
             transcript: &transcript,
-            survey: &survey,
+            conventions: &conventions,
         };
-        let (mut calls, mut without_key) = (Vec::new(), None);
+        let (mut calls, mut first_keyless_operation) = (Vec::new(), None);
         // The objects with a composite key. One part of such a key is in a field, and the other
         // part is in the value.
         let mut composite_keys = Vec::new();
         let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
-        for pair in pairing.pairs(&transcript) {
+        for pair in paired_operations.pairs(&transcript) {
             let Some(key) = splitter.key(&pair) else {
-                without_key.get_or_insert(pair.invocation.index as usize);
+                first_keyless_operation.get_or_insert(pair.invocation.index as usize);
                 continue;
             };
             let next = calls.len();
-            if let Some(outer) = survey.outer_key(&pair, &transcript) {
+            if let Some(outer_key) = conventions.outer_key(&pair, &transcript) {
                 let composite_key =
-                    Value::vector([outer, key].map(|it| transcript.cells.value(it)));
-                let number = *index_by_value.entry(composite_key.clone()).or_insert(next);
-                if number == next {
+                    Value::vector([outer_key, key].map(|cell| transcript.cells.value(cell)));
+                let index = *index_by_value.entry(composite_key.clone()).or_insert(next);
+                if index == next {
                     calls.push((key, Vec::new()));
-                    composite_keys.push((number, composite_key));
+                    composite_keys.push((index, composite_key));
                 }
-                calls[number].1.push(splitter.call(&pair, key, &replies));
+                calls[index].1.push(splitter.call(&pair, key, &responses));
                 continue;
             }
-            let number = match transcript.cells.as_seq(key) {
+            let index = match transcript.cells.as_seq(key) {
                 // Look up a list by value, because equal lists may be in different cells.
                 Some(_) => index_by_value
                     .entry(transcript.cells.value(key))
                     .or_insert(next),
                 None => index_by_cell.entry(key).or_insert(next),
             };
-            if *number == next {
+            if *index == next {
                 calls.push((key, Vec::new()));
             }
-            calls[*number].1.push(splitter.call(&pair, key, &replies));
+            calls[*index].1.push(splitter.call(&pair, key, &responses));
         }
-        for (number, key) in composite_keys {
-            calls[number].0 = transcript.to_mut().cells.cell(&key);
+        for (index, key) in composite_keys {
+            calls[index].0 = transcript.to_mut().cells.cell(&key);
         }
-        choices.extend(replies.choices);
+        cli_options.extend(responses.cli_options);
         Ok(Objects {
-            choices,
-            unresolved: replies.unresolved,
-            keys: survey.keys,
+            cli_options,
+            unknown_response_hint: responses.unknown_response_hint,
+            keys: conventions.keys,
             transcript,
             functions: model.functions,
             calls,
             notes,
-            without_key,
-            marks_not_found: replies.marks_not_found,
+            first_keyless_operation,
+            has_explicit_not_found: responses.has_explicit_not_found,
         })
     }
 
@@ -244,8 +260,8 @@ impl<'t> Objects<'t> {
     }
 
     /// Returns the object with this index.
-    pub fn get(&self, number: usize) -> Object<'_> {
-        let (key, calls) = &self.calls[number];
+    pub fn get(&self, index: usize) -> Object<'_> {
+        let (key, calls) = &self.calls[index];
         Object {
             objects: self,
             key: *key,
@@ -297,12 +313,12 @@ impl Object<'_> {
 
     /// Returns all operations on the object, in canonical form.
     pub fn history(&self) -> History {
-        self.history_with(|value| value)
+        self.history_with_mapped_values(|value| value)
     }
 
     /// Returns all operations on the object in canonical form, with each value mapped by
     /// `map_value`.
-    pub fn history_with(&self, value: impl Fn(Value) -> Value) -> History {
+    pub fn history_with_mapped_values(&self, map_value: impl Fn(Value) -> Value) -> History {
         let (transcript, functions) = (&self.objects.transcript, self.objects.functions);
         let mut entries = Vec::with_capacity(2 * self.calls.len());
         for call in self.calls {
@@ -315,15 +331,15 @@ impl Object<'_> {
         entries.sort_unstable_by_key(|(position, ..)| *position);
         let mut history = History::short_lived();
         for (position, kind, cell, call) in entries {
-            let recorded = match (self.role(call), transcript.cells.value(cell)) {
-                (Role::Cas, recorded) => cas_arguments(recorded),
-                (_, recorded) => recorded,
+            let recorded_value = match (self.role(call), transcript.cells.value(cell)) {
+                (Role::Cas, recorded_value) => cas_arguments(recorded_value),
+                (_, recorded_value) => recorded_value,
             };
             let f = functions[usize::from(call.function)].name.into();
             let entry = &transcript.entries[position as usize];
             history.push_numbered(Operation {
                 kind,
-                ..transcript.operation(entry, f, value(recorded))
+                ..transcript.operation(entry, f, map_value(recorded_value))
             });
         }
         history
@@ -331,7 +347,7 @@ impl Object<'_> {
 }
 
 /// Looks up an entry's function in the model, and returns the function's index.
-fn function_of(
+fn find_function_index(
     entry: &Entry,
     transcript: &Transcript,
     model: &NamedModel,
@@ -343,7 +359,7 @@ fn function_of(
             .iter()
             .map(|candidate| candidate.name)
             .collect();
-        return Err(Box::new(unknown_operation(
+        return Err(Box::new(unknown_operation_result(
             entry.index as usize,
             name,
             model.name,

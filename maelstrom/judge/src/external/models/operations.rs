@@ -12,7 +12,7 @@ pub struct Function {
     /// How its argument and response are interpreted.
     pub role: Role,
     /// A space-separated list of aliases, in lowercase and without hyphens.
-    pub alternative_names: &'static str,
+    pub aliases: &'static str,
 }
 
 impl Function {
@@ -41,13 +41,13 @@ pub enum Role {
 
 /// Returns the index of the function with this name or alias.
 pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
-    let plain = plain(f);
+    let normalized_name = plain(f);
     functions.iter().position(|function| {
-        function.name == plain
+        function.name == normalized_name
             || function
-                .alternative_names
+                .aliases
                 .split(' ')
-                .any(|name| name == plain)
+                .any(|name| name == normalized_name)
     })
 }
 
@@ -72,7 +72,7 @@ pub(super) struct Attempt {
 const MAX_VALUE_LENGTH: usize = 120;
 
 /// Truncates a text to the maximum length for an explanation.
-pub(super) fn shortened(mut text: String) -> String {
+pub(super) fn truncate_for_display(mut text: String) -> String {
     if let Some((end, _)) = text.char_indices().nth(MAX_VALUE_LENGTH) {
         text.truncate(end);
         text.push('…');
@@ -82,9 +82,9 @@ pub(super) fn shortened(mut text: String) -> String {
 
 impl Attempt {
     /// Formats the operation for an explanation: `process 2: dequeue 5 (from operation 3 to 8)`.
-    pub fn line(&self) -> String {
+    pub fn describe(&self) -> String {
         let response = self.result.as_ref().filter(|result| !result.is_nil());
-        let value = shortened(match response.unwrap_or(&self.argument) {
+        let value = truncate_for_display(match response.unwrap_or(&self.argument) {
             Value::Nil => String::new(),
             sum if self.role == Role::Increment && response.is_some() => {
                 format!(" {} → {sum}", self.argument.as_int().unwrap_or(1))

@@ -19,35 +19,39 @@ use crate::history::Kind;
 
 /// A history with at most this many operations could plausibly use a different object for each
 /// operation. This is also the maximum number of distinct words in a status field.
-const SMALL_COUNT_MAX: usize = 8;
+const MAX_SMALL_COUNT: usize = 8;
 
 /// A meaning that a field may have.
 #[derive(Clone, Copy)]
-pub(super) struct Meaning {
+pub(super) struct CandidateMeaning {
     pub field: Field,
     /// The name of the meaning in `--field`.
     option: &'static str,
     /// A description of the meaning, which continues the sentence "if the field x".
-    pub effect: &'static str,
+    pub description: &'static str,
 }
 
-const fn meaning(field: Field, option: &'static str, effect: &'static str) -> Meaning {
-    Meaning {
+const fn meaning(
+    field: Field,
+    option: &'static str,
+    description: &'static str,
+) -> CandidateMeaning {
+    CandidateMeaning {
         field,
         option,
-        effect,
+        description,
     }
 }
 
-const FLAG: Meaning = meaning(
+const AS_SUCCESS_FLAG: CandidateMeaning = meaning(
     Field::Success,
     "success",
     "indicates whether an operation succeeded",
 );
-const STATUS: Meaning = meaning(Field::Status, "status", "holds the outcomes");
-const VALUES: Meaning = meaning(Field::Value, "value", "holds the values");
-const ANSWERS: Meaning = meaning(Field::Answer, "answer", "holds the answers");
-const KEYS: Meaning = meaning(Field::Key, "key", "is a key");
+const AS_STATUS: CandidateMeaning = meaning(Field::Status, "status", "holds the outcomes");
+const AS_VALUE: CandidateMeaning = meaning(Field::Value, "value", "holds the values");
+const AS_ANSWER: CandidateMeaning = meaning(Field::Answer, "answer", "holds the answers");
+const AS_KEY: CandidateMeaning = meaning(Field::Key, "key", "is a key");
 
 /// The verdicts that a question can change.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,10 +66,10 @@ pub(super) enum Impact {
 pub(super) struct Question {
     /// The interned name of the field.
     pub name: u32,
-    pub meaning: Meaning,
+    pub meaning: CandidateMeaning,
     pub impact: Impact,
     /// The options that give the field this meaning.
-    pub options: String,
+    pub suggested_options: String,
     /// The location of the keys if the field has this meaning.
     pub keys: Option<Keys>,
     /// Whether the history is certainly invalid if the field has this meaning.
@@ -73,29 +77,31 @@ pub(super) struct Question {
 }
 
 /// Returns the questions that the unknown fields of a transcript raise.
-pub(super) fn of(
+pub(super) fn find_questions(
     model: &NamedModel,
     transcript: &Transcript,
     options: &Options<'_>,
 ) -> Vec<Question> {
-    if !transcript.has(&[Field::Other, Field::Label]) || transcript.obstacle.is_some() {
+    if !transcript.has_any_field(&[Field::Other, Field::Label])
+        || transcript.fatal_problem.is_some()
+    {
         return Vec::new();
     }
     let (counterparts, _) = transcript.pairs();
     let objects = OnceCell::new();
     let objects = || {
         objects
-            .get_or_init(|| Objects::of(transcript, model, options).ok())
+            .get_or_init(|| Objects::new(transcript, model, options).ok())
             .as_ref()
     };
     let question = |name| {
-        let column = Column {
+        let unknown_field = UnknownField {
             model,
             transcript,
             counterparts: &counterparts,
             name,
         };
-        column.question(options, objects)
+        unknown_field.question(options, objects)
     };
     transcript
         .unknown_fields()
@@ -105,24 +111,28 @@ pub(super) fn of(
 }
 
 /// The values of one field across all entries.
-struct Column<'t> {
+struct UnknownField<'t> {
     model: &'t NamedModel,
     transcript: &'t Transcript,
     counterparts: &'t [u32],
     name: u32,
 }
 
-impl<'t> Column<'t> {
+impl<'t> UnknownField<'t> {
     /// Returns the field's possible meaning, and the verdicts that this meaning could change.
-    fn meaning(&self, options: &Options<'_>) -> Option<(Meaning, Impact)> {
-        let is_flag =
-            |completion| matches!(self.of(completion), Cell::TRUE | Cell::FALSE | Cell::ABSENT);
-        let is_everywhere = self
+    fn possible_meaning(&self, options: &Options<'_>) -> Option<(CandidateMeaning, Impact)> {
+        let is_flag = |completion| {
+            matches!(
+                self.value_in(completion),
+                Cell::TRUE | Cell::FALSE | Cell::ABSENT
+            )
+        };
+        let is_in_every_invocation = self
             .operations()
-            .all(|(invocation, _)| self.has(invocation));
-        let key = || {
-            let may_be_key = is_everywhere && options.keys != Some(Keys::None);
-            Some((KEYS, may_be_key.then(|| self.impact_as_key())??))
+            .all(|(invocation, _)| self.is_set_in(invocation));
+        let key_candidate = || {
+            let may_be_key = is_in_every_invocation && options.keys != Some(Keys::None);
+            Some((AS_KEY, may_be_key.then(|| self.impact_as_key())??))
         };
         // Jepsen's histories record the outcome in `:type`, so a second outcome field produces only
         // a remark.
@@ -135,35 +145,39 @@ impl<'t> Column<'t> {
         };
         let name = self.transcript.cells.interned(self.name);
         if self.transcript.dialect.field(name) == Some(Field::Label) {
-            key()
+            key_candidate()
         } else if self
-            .returned_operations()
+            .ok_operations()
             .all(|(_, completion)| is_flag(completion))
             && self
-                .returned_operations()
-                .any(|(_, completion)| self.has(completion))
+                .ok_operations()
+                .any(|(_, completion)| self.is_set_in(completion))
         {
-            let varies = (self.returned_operations())
-                .any(|(_, completion)| self.of(completion) == Cell::TRUE);
-            let impact = if varies { Impact::Any } else { Impact::Invalid };
+            let is_ever_true = (self.ok_operations())
+                .any(|(_, completion)| self.value_in(completion) == Cell::TRUE);
+            let impact = if is_ever_true {
+                Impact::Any
+            } else {
+                Impact::Invalid
+            };
             self.may_mark_rejections()
-                .then(|| (FLAG, outcome_impact(impact)))
+                .then(|| (AS_SUCCESS_FLAG, outcome_impact(impact)))
         } else if self.holds_outcomes() {
-            Some((STATUS, outcome_impact(Impact::Any)))
+            Some((AS_STATUS, outcome_impact(Impact::Any)))
         } else if self.lacks_all_values() {
-            Some((VALUES, Impact::Any))
+            Some((AS_VALUE, Impact::Any))
         } else if self.may_hold_responses() {
-            Some((ANSWERS, Impact::Any))
-        } else if is_everywhere {
-            key()
+            Some((AS_ANSWER, Impact::Any))
+        } else if is_in_every_invocation {
+            key_candidate()
         } else {
             let mut invocations_with_field = self
                 .operations()
-                .filter(|(invocation, _)| self.has(invocation))
+                .filter(|(invocation, _)| self.is_set_in(invocation))
                 .peekable();
             let may_be_argument = invocations_with_field.peek().is_some()
                 && invocations_with_field.all(|(invocation, _)| invocation.value.is_nothing());
-            may_be_argument.then_some((VALUES, Impact::Invalid))
+            may_be_argument.then_some((AS_VALUE, Impact::Invalid))
         }
     }
 
@@ -174,24 +188,24 @@ impl<'t> Column<'t> {
         options: &Options<'_>,
         objects: impl Fn() -> Option<&'t Objects<'t>>,
     ) -> Option<Question> {
-        let (meaning, impact) = self.meaning(options)?;
+        let (meaning, impact) = self.possible_meaning(options)?;
         let name = self.transcript.cells.interned(self.name);
         let mut question = Question {
             name: self.name,
             meaning,
             impact,
-            options: option("field", meaning.option, name),
+            suggested_options: option("field", meaning.option, name),
             keys: options.keys,
             implies_invalid: false,
         };
         if meaning.field != Field::Key {
             return Some(question);
         }
-        if let Checker::Transactions(write, _) = self.model.checker {
-            question.implies_invalid = key_evidence::is_crossed_in_transactions(
+        if let Checker::Transactions(write_name, _) = self.model.checker {
+            question.implies_invalid = key_evidence::has_cross_key_read_in_transactions(
                 self.transcript,
                 self.operations(),
-                write,
+                write_name,
                 self.name,
                 &options.initial,
             )?;
@@ -201,15 +215,17 @@ impl<'t> Column<'t> {
         let objects = objects()?;
         match (objects.keys, self.key_field()) {
             (Keys::Field, Some(key)) if key == &**name => return None,
-            (Keys::Field, Some(key)) if !self.transcript.dialect.is_given_key(key) => {
-                question.options += &format!(" {}", option("field", "key", key));
+            (Keys::Field, Some(key)) if !self.transcript.dialect.is_declared_key(key) => {
+                question.suggested_options += &format!(" {}", option("field", "key", key));
             }
-            (Keys::Value, _) if options.keys.is_none() => question.options += " --keys value",
+            (Keys::Value, _) if options.keys.is_none() => {
+                question.suggested_options += " --keys value"
+            }
             _ => {}
         }
         question.keys = (objects.keys == Keys::Value).then_some(Keys::Value);
         question.implies_invalid = (0..objects.len()).any(|object| {
-            key_evidence::is_crossed_in_object(
+            key_evidence::has_cross_key_read_in_object(
                 &objects.get(object),
                 self.model.name,
                 self.name,
@@ -224,8 +240,8 @@ impl<'t> Column<'t> {
     /// are dropped.
     fn may_mark_rejections(&self) -> bool {
         let rejected_operations = || {
-            self.returned_operations()
-                .filter(|(_, completion)| self.of(completion) == Cell::FALSE)
+            self.ok_operations()
+                .filter(|(_, completion)| self.value_in(completion) == Cell::FALSE)
         };
         rejected_operations().next().is_some()
             && rejected_operations()
@@ -249,19 +265,19 @@ impl<'t> Column<'t> {
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
         let lacks_response = |(invocation, completion): (&Entry, &Entry)| {
             if !completion.has_single_value {
-                !self.has(invocation)
+                !self.is_set_in(invocation)
                     && (completion.value.is_nothing()
                         || cells.are_equal(completion.value, invocation.value))
             } else if length(completion.value).is_some() {
                 // The value lists the steps of a transaction, and the field may list their results.
-                length(completion.value) == length(self.of(completion))
+                length(completion.value) == length(self.value_in(completion))
             } else {
                 completion.value.is_nothing()
             }
         };
         let operations_with_field = || {
-            self.returned_operations()
-                .filter(|(_, completion)| self.has(completion))
+            self.ok_operations()
+                .filter(|(_, completion)| self.is_set_in(completion))
         };
         operations_with_field().all(lacks_response)
             && operations_with_field()
@@ -274,17 +290,17 @@ impl<'t> Column<'t> {
         let (cells, mut words) = (&self.transcript.cells, BTreeSet::new());
         let is_word = |cell: Cell| {
             cell.is_nothing()
-                || cells.as_name(cell).is_some_and(|it| {
-                    words.insert(it);
-                    it.len() > 1 && words.len() <= SMALL_COUNT_MAX
+                || cells.as_name(cell).is_some_and(|word| {
+                    words.insert(word);
+                    word.len() > 1 && words.len() <= MAX_SMALL_COUNT
                 })
         };
-        self.returned_operations()
-            .map(|(_, completion)| self.of(completion))
+        self.ok_operations()
+            .map(|(_, completion)| self.value_in(completion))
             .all(is_word)
-            && words
-                .iter()
-                .any(|word| self.transcript.answer_kind(&(*word).into()) >= Some(AnswerKind::No))
+            && words.iter().any(|word| {
+                self.transcript.answer_kind(&(*word).into()) >= Some(AnswerKind::Failure)
+            })
     }
 
     /// Returns the name of the field that holds the keys, if any.
@@ -292,49 +308,58 @@ impl<'t> Column<'t> {
         let (first, _) = self.operations().next()?;
         [Field::Key, Field::Label]
             .into_iter()
-            .find_map(|it| self.transcript.name_of(first, it))
+            .find_map(|field| self.transcript.field_name_for(first, field))
     }
 
     /// Returns whether each client's values increase, like sequence numbers or clocks. At least two
     /// increases are required, because one can happen by chance.
     fn is_sequence_number(&self) -> bool {
-        let (mut latest, mut steps) = (BTreeMap::new(), 0);
+        let (mut latest_by_client, mut increase_count) = (BTreeMap::new(), 0);
         let is_ascending = self.operations().all(|(invocation, _)| {
-            let number = self.of(invocation).as_int();
-            let earlier = latest.insert(invocation.client(), number).flatten();
-            steps += usize::from(earlier.is_some());
-            earlier < number
+            let number = self.value_in(invocation).as_int();
+            let previous_number = latest_by_client
+                .insert(invocation.client(), number)
+                .flatten();
+            increase_count += usize::from(previous_number.is_some());
+            previous_number < number
         });
-        is_ascending && steps > 1
+        is_ascending && increase_count > 1
     }
 
     /// Returns the verdicts that could change if the field is a key, or `None` if the field does
     /// not look like a key. A field looks like a key if its values vary and repeat, or if they are
     /// names and the history is short. Names that never repeat are more likely to be request IDs.
     fn impact_as_key(&self) -> Option<Impact> {
-        let values = || self.operations().map(|(invocation, _)| self.of(invocation));
+        let values = || {
+            self.operations()
+                .map(|(invocation, _)| self.value_in(invocation))
+        };
         let is_same_in_completion = |(invocation, completion): (&Entry, &Entry)| {
-            !self.has(completion)
+            !self.is_set_in(completion)
                 || self
                     .transcript
                     .cells
-                    .are_equal(self.of(invocation), self.of(completion))
+                    .are_equal(self.value_in(invocation), self.value_in(completion))
         };
-        let is_name =
-            |(invocation, _)| self.transcript.cells.as_name(self.of(invocation)).is_some();
+        let is_name = |(invocation, _)| {
+            self.transcript
+                .cells
+                .as_name(self.value_in(invocation))
+                .is_some()
+        };
         let are_few_names =
-            || self.operations().count() <= SMALL_COUNT_MAX && self.operations().all(is_name);
-        let varies = !matches!(self.model.checker, Checker::Whole(_))
+            || self.operations().count() <= MAX_SMALL_COUNT && self.operations().all(is_name);
+        let has_varying_values = !matches!(self.model.checker, Checker::EntireHistory(_))
             && !values().is_sorted_by(|a, b| a == b)
             && self.operations().all(is_same_in_completion);
-        if !varies || !self.has_repeated_values() {
-            return (varies && are_few_names()).then_some(Impact::Remark);
+        if !has_varying_values || !self.has_repeated_values() {
+            return (has_varying_values && are_few_names()).then_some(Impact::Remark);
         }
         // Transactions have their own keys, and increasing numbers are usually sequence numbers. In
         // both cases, ask about the field only if the history is invalid.
-        let is_unlikely =
+        let is_unlikely_key =
             matches!(self.model.checker, Checker::Transactions(..)) || self.is_sequence_number();
-        Some(if is_unlikely {
+        Some(if is_unlikely_key {
             Impact::Invalid
         } else {
             Impact::Any
@@ -347,17 +372,17 @@ impl<'t> Column<'t> {
         Some(functions[find(functions, self.transcript.cells.interned(entry.function))?].role)
     }
 
-    fn has(&self, entry: &Entry) -> bool {
-        !self.of(entry).is_nothing()
+    fn is_set_in(&self, entry: &Entry) -> bool {
+        !self.value_in(entry).is_nothing()
     }
 
-    fn returned_operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
+    fn ok_operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         self.operations()
             .filter(|(_, completion)| completion.kind == Some(Kind::Ok))
     }
 
-    fn of(&self, entry: &Entry) -> Cell {
-        self.transcript.named_field(entry, self.name)
+    fn value_in(&self, entry: &Entry) -> Cell {
+        self.transcript.field_value_by_name(entry, self.name)
     }
 
     /// Returns the first and the last entry of each client operation.
@@ -374,6 +399,6 @@ impl<'t> Column<'t> {
     fn has_repeated_values(&self) -> bool {
         let mut seen = HashSet::default();
         self.operations()
-            .any(|(invocation, _)| !seen.insert(self.of(invocation).bits()))
+            .any(|(invocation, _)| !seen.insert(self.value_in(invocation).bits()))
     }
 }

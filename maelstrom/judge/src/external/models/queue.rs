@@ -2,37 +2,41 @@
 //! two elements (Henzinger, Sezgin and Vafeiadis, "Aspect-oriented linearizability proofs", 2013).
 
 use super::check_result::CheckResult;
-use super::elements::{Element, invalid};
+use super::elements::{Element, violation_with_proof};
 
 /// Returns a function that computes an element's removal deadline. The deadline is the earliest
 /// time by which some later-enqueued element has been dequeued.
 pub(super) fn removal_deadline(elements: &[Element<'_>]) -> impl Fn(&Element<'_>) -> usize + use<> {
-    let moments = elements
+    let lifetimes = elements
         .iter()
-        .map(|element| (element.put.invoked, element.absent_from()));
-    let mut moments: Vec<(usize, usize)> = moments.collect();
-    moments.sort();
-    for i in (1..moments.len()).rev() {
-        moments[i - 1].1 = moments[i - 1].1.min(moments[i].1);
+        .map(|element| (element.addition.invoked, element.absent_from()));
+    let mut lifetimes: Vec<(usize, usize)> = lifetimes.collect();
+    lifetimes.sort();
+    for i in (1..lifetimes.len()).rev() {
+        lifetimes[i - 1].1 = lifetimes[i - 1].1.min(lifetimes[i].1);
     }
     move |element| {
-        let next = moments.partition_point(|(put, _)| *put < element.present_from());
-        moments
-            .get(next)
+        let next_index =
+            lifetimes.partition_point(|(enqueue_start, _)| *enqueue_start < element.present_from());
+        lifetimes
+            .get(next_index)
             .map_or(usize::MAX, |(_, removal_time)| *removal_time)
     }
 }
 
 /// Finds two elements that were dequeued in the reverse of their enqueue order.
 pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
-    let (mut by_end, mut by_start): (Vec<_>, Vec<_>) = (elements.to_vec(), elements.to_vec());
-    by_end.sort_by_key(Element::present_from);
-    by_start.sort_by_key(|element| element.put.invoked);
-    let mut by_end = by_end.into_iter().peekable();
+    let (mut by_enqueue_end, mut by_enqueue_start): (Vec<_>, Vec<_>) =
+        (elements.to_vec(), elements.to_vec());
+    by_enqueue_end.sort_by_key(Element::present_from);
+    by_enqueue_start.sort_by_key(|element| element.addition.invoked);
+    let mut by_enqueue_end = by_enqueue_end.into_iter().peekable();
     let mut last_removed: Option<Element<'_>> = None;
-    for later in by_start {
-        let put = later.put.invoked;
-        while let Some(earlier) = by_end.next_if(|earlier| earlier.present_from() < put) {
+    for later in by_enqueue_start {
+        let enqueue_start = later.addition.invoked;
+        while let Some(earlier) =
+            by_enqueue_end.next_if(|earlier| earlier.present_from() < enqueue_start)
+        {
             last_removed = last_removed
                 .into_iter()
                 .chain([earlier])
@@ -52,7 +56,12 @@ pub(super) fn fifo_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
                     format!("{first} was added before {second}, but only {second} was removed"),
                 ),
             };
-            return Some(invalid(anomaly, summary, None, [last_removed, later]));
+            return Some(violation_with_proof(
+                anomaly,
+                summary,
+                None,
+                [last_removed, later],
+            ));
         }
     }
     None

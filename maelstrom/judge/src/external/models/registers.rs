@@ -17,7 +17,7 @@ use crate::history::{History, Kind};
 
 /// Checks the history of one register.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
-    let strict_nil = settings.strict_nil || object.objects.marks_not_found;
+    let strict_nil = settings.strict_nil || object.objects.has_explicit_not_found;
     if settings.verdicts_only && settings.initial.is_nil() && is_linearizable(object, strict_nil) {
         return Box::new(CheckResult::default());
     }
@@ -29,20 +29,20 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     let mut cas_attempts = object
         .attempts()
         .into_iter()
-        .filter(|it| it.role == Role::Cas);
+        .filter(|attempt| attempt.role == Role::Cas);
     if let Some(cas) = cas_attempts.find(|cas| !has_both_values(cas)) {
         return Box::new(CheckResult::unknown(format!(
             "a cas needs an expected and a new value, as [from to] or in the fields named by --field from=NAME and \
              --field to=NAME: {}",
-            cas.line()
+            cas.describe()
         )));
     }
     // The checker expects a key-value store, so add the register's key to each value.
     let key = object.key().unwrap_or_else(|| Value::keyword("register"));
-    let history = object.history_with(|value| Value::vector([key.clone(), value]));
+    let history = object.history_with_mapped_values(|value| Value::vector([key.clone(), value]));
     let analysis = check_with_initial(&history, strict_nil, settings.initial.clone());
     let unwritten_value = match analysis.verdict() {
-        Verdict::Invalid if settings.initial.is_nil() => first_unwritten(&history),
+        Verdict::Invalid if settings.initial.is_nil() => first_unwritten_value(&history),
         _ => None,
     };
     let explains_history = |initial: &Value| {
@@ -59,10 +59,14 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 
 /// Searches for a valid order of the operations on all registers. The order need not respect real
 /// time.
-pub(super) fn reordered(objects: &Objects<'_>, settings: &Settings, order: Order) -> CheckResult {
+pub(super) fn check_without_real_time(
+    objects: &Objects<'_>,
+    settings: &Settings,
+    order: Order,
+) -> CheckResult {
     let register = Register {
         initial: settings.initial.clone(),
-        strict_nil: settings.strict_nil || objects.marks_not_found,
+        strict_nil: settings.strict_nil || objects.has_explicit_not_found,
     };
     reorder::check(&register, objects, order)
 }
@@ -77,7 +81,7 @@ fn check_with_initial(history: &History, strict_nil: bool, initial: Value) -> Li
 }
 
 /// Returns the first value that was observed before any operation had begun to write it.
-fn first_unwritten(history: &History) -> Option<Value> {
+fn first_unwritten_value(history: &History) -> Option<Value> {
     let mut written_values = HashSet::default();
     for operation in history.iter() {
         let [_, value] = operation.value.as_seq()? else {
@@ -106,8 +110,8 @@ fn is_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
     let mut symbol = |value: Cell| {
         let next = symbols.len() as Symbol;
-        let is_plain = cells.as_seq(value).is_none();
-        is_plain.then(|| *symbols.entry(value.or(Cell::NIL)).or_insert(next))
+        let is_scalar = cells.as_seq(value).is_none();
+        is_scalar.then(|| *symbols.entry(value.or(Cell::NIL)).or_insert(next))
     };
     let mut calls = Vec::with_capacity(object.calls.len());
     for call in object.calls {

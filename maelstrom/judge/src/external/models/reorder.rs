@@ -11,19 +11,19 @@ use std::hash::{BuildHasher, Hash};
 use foldhash::HashSet;
 use foldhash::quality::FixedState;
 
-use super::check_result::{CheckResult, list};
+use super::check_result::{CheckResult, format_operation_list};
 use super::object::Sequential;
 use super::objects::Objects;
-use super::operations::{Attempt, shortened};
+use super::operations::{Attempt, truncate_for_display};
 use crate::check::Verdict;
 
 /// The work budget of a search, counted in copied state elements. Exhausting it takes a few seconds
 /// and a few hundred megabytes.
-const BUDGET: usize = 10_000_000;
+const SEARCH_BUDGET: usize = 10_000_000;
 
 /// The additional budget per step. It ensures that a long, conflict-free history can be searched to
 /// the end.
-const BUDGET_PER_STEP: usize = 20;
+const SEARCH_BUDGET_PER_STEP: usize = 20;
 
 /// The constraint on the order of operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,19 +61,19 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
             attempt,
         }));
     }
-    let budget = BUDGET + BUDGET_PER_STEP * steps.len();
+    let budget = SEARCH_BUDGET + SEARCH_BUDGET_PER_STEP * steps.len();
     // Each object is searched alone first. That finds most violations, and explains them with fewer operations.
-    let (mut remaining_budget, mut undecided) = (budget, None);
+    let (mut remaining_budget, mut undecided_result) = (budget, None);
     for object_steps in steps.chunk_by(|a, b| a.object == b.object) {
         let result = Search::new(model, object_steps, order).run(objects, &mut remaining_budget);
         match result.verdict {
             Verdict::Valid => {}
             Verdict::Invalid => return result,
-            Verdict::Unknown => undecided = undecided.or(Some(result)),
+            Verdict::Unknown => undecided_result = undecided_result.or(Some(result)),
         }
     }
     if order == Order::Any || objects.len() == 1 {
-        return undecided.unwrap_or_default();
+        return undecided_result.unwrap_or_default();
     }
     steps.sort_by_key(|step| step.attempt.invoked);
     remaining_budget = budget;
@@ -103,7 +103,7 @@ struct Search<'a, M: Sequential> {
     /// For each step, the steps that must directly follow it. An indeterminate step has no successors.
     successors: Vec<Vec<usize>>,
     /// The unplaced steps that have no unplaced predecessor, ordered by completion time.
-    ready: BTreeSet<(usize, usize)>,
+    ready_steps: BTreeSet<(usize, usize)>,
     /// The number of acknowledged steps that are not placed yet.
     unplaced_count: usize,
     path: Vec<PlacedStep>,
@@ -112,10 +112,10 @@ struct Search<'a, M: Sequential> {
     state_indices: BTreeMap<M::State, usize>,
     /// The index of each object's current state. An absent object is in the initial state, which
     /// has index 0.
-    current: BTreeMap<usize, usize>,
+    current_states: BTreeMap<usize, usize>,
     /// A hash of the placed steps and the current states. At 128 bits, collisions can be ignored.
     fingerprint: u128,
-    visited: HashSet<u128>,
+    visited_fingerprints: HashSet<u128>,
 }
 
 /// A point at which no further step could be placed. The search reports the dead end with the
@@ -123,25 +123,25 @@ struct Search<'a, M: Sequential> {
 struct DeadEnd {
     unplaced_count: usize,
     /// The steps that were ready, each with the index of its object's state.
-    blocked: Vec<Move>,
+    blocked_moves: Vec<Move>,
 }
 
 impl<'a, M: Sequential> Search<'a, M> {
     /// Prepares a search. The steps must be in invocation order.
     fn new(model: &'a M, steps: &'a [Step<'a, M::Op>], order: Order) -> Self {
-        let (mut successors, mut ready) = (vec![Vec::new(); steps.len()], BTreeSet::new());
-        let mut latest: BTreeMap<_, usize> = BTreeMap::new();
+        let (mut successors, mut ready_steps) = (vec![Vec::new(); steps.len()], BTreeSet::new());
+        let mut latest_step_by_session: BTreeMap<_, usize> = BTreeMap::new();
         for (step, Step { attempt, .. }) in steps.iter().enumerate() {
             let session = (
                 attempt.process,
                 (order == Order::Any).then_some(attempt.invoked),
             );
-            match latest.get(&session) {
+            match latest_step_by_session.get(&session) {
                 Some(previous) => successors[*previous].push(step),
-                None => _ = ready.insert((attempt.returned, step)),
+                None => _ = ready_steps.insert((attempt.returned, step)),
             }
             if attempt.result.is_some() {
-                latest.insert(session, step);
+                latest_step_by_session.insert(session, step);
             }
         }
         Search {
@@ -149,23 +149,23 @@ impl<'a, M: Sequential> Search<'a, M> {
             steps,
             order,
             successors,
-            ready,
+            ready_steps,
             unplaced_count: (steps.iter())
                 .filter(|step| step.attempt.result.is_some())
                 .count(),
             path: Vec::new(),
             states: vec![model.initial()],
             state_indices: BTreeMap::from([(model.initial(), 0)]),
-            current: BTreeMap::new(),
+            current_states: BTreeMap::new(),
             fingerprint: 0,
-            visited: HashSet::default(),
+            visited_fingerprints: HashSet::default(),
         }
     }
 
     fn run(mut self, objects: &Objects<'_>, budget: &mut usize) -> CheckResult {
-        let mut deepest = DeadEnd {
+        let mut deepest_dead_end = DeadEnd {
             unplaced_count: usize::MAX,
-            blocked: Vec::new(),
+            blocked_moves: Vec::new(),
         };
         while self.unplaced_count > 0 {
             if *budget == 0 {
@@ -176,38 +176,38 @@ impl<'a, M: Sequential> Search<'a, M> {
                 ));
             }
             let mut moves = Vec::new();
-            if self.visited.insert(self.fingerprint) {
-                moves = self.moves(budget);
-                if moves.is_empty() && self.unplaced_count < deepest.unplaced_count {
-                    deepest = self.dead_end();
+            if self.visited_fingerprints.insert(self.fingerprint) {
+                moves = self.possible_moves(budget);
+                if moves.is_empty() && self.unplaced_count < deepest_dead_end.unplaced_count {
+                    deepest_dead_end = self.dead_end();
                 }
             }
             while moves.is_empty() {
-                let Some(placed) = self.path.pop() else {
-                    return self.explain(&deepest, objects);
+                let Some(placed_step) = self.path.pop() else {
+                    return self.explain(&deepest_dead_end, objects);
                 };
-                self.undo(&placed);
-                moves = placed.alternatives;
+                self.undo_step(&placed_step);
+                moves = placed_step.alternatives;
             }
             let next = moves.pop().expect("there is a move");
-            self.place(next, moves);
+            self.place_step(next, moves);
         }
         CheckResult::default()
     }
 
     fn state_of(&self, step: usize) -> usize {
-        let current = self.current.get(&self.steps[step].object);
-        current.copied().unwrap_or(0)
+        let state_index = self.current_states.get(&self.steps[step].object);
+        state_index.copied().unwrap_or(0)
     }
 
     /// Returns the moves that can come next, with the most likely move last.
-    fn moves(&mut self, budget: &mut usize) -> Vec<Move> {
+    fn possible_moves(&mut self, budget: &mut usize) -> Vec<Move> {
         // A read that matches the current state has no effect, and placing it can only unblock
         // other steps. Place such a read immediately, without trying alternatives.
-        let (reads, updates): (Vec<usize>, Vec<usize>) = (self.ready.iter().rev())
+        let (reads, updates): (Vec<usize>, Vec<usize>) = (self.ready_steps.iter().rev())
             .map(|(_, step)| *step)
             .partition(|step| self.model.is_read(&self.steps[*step].op));
-        *budget = budget.saturating_sub(self.ready.len());
+        *budget = budget.saturating_sub(self.ready_steps.len());
         for step in reads {
             let (state, op) = (self.state_of(step), &self.steps[step].op);
             if !self.model.step(&self.states[state], op).is_empty() {
@@ -229,9 +229,9 @@ impl<'a, M: Sequential> Search<'a, M> {
         moves
     }
 
-    fn place(&mut self, Move { step, state }: Move, alternatives: Vec<Move>) {
+    fn place_step(&mut self, Move { step, state }: Move, alternatives: Vec<Move>) {
         let previous_state = self.state_of(step);
-        self.toggle(step, state);
+        self.toggle_step(step, state);
         self.unplaced_count -= usize::from(self.steps[step].attempt.result.is_some());
         self.path.push(PlacedStep {
             step,
@@ -240,47 +240,54 @@ impl<'a, M: Sequential> Search<'a, M> {
         });
     }
 
-    fn undo(&mut self, placed: &PlacedStep) {
-        self.toggle(placed.step, placed.previous_state);
-        self.unplaced_count += usize::from(self.steps[placed.step].attempt.result.is_some());
+    fn undo_step(&mut self, placed_step: &PlacedStep) {
+        self.toggle_step(placed_step.step, placed_step.previous_state);
+        self.unplaced_count += usize::from(self.steps[placed_step.step].attempt.result.is_some());
     }
 
     /// Switches a step between placed and unplaced, and sets the state of the step's object.
-    fn toggle(&mut self, step: usize, state: usize) {
+    fn toggle_step(&mut self, step: usize, state: usize) {
         for &step in self.successors[step].iter().chain([&step]) {
             let entry = (self.steps[step].attempt.returned, step);
-            if !self.ready.remove(&entry) {
-                self.ready.insert(entry);
+            if !self.ready_steps.remove(&entry) {
+                self.ready_steps.insert(entry);
             }
         }
         let object = self.steps[step].object;
-        let previous_state = self.current.insert(object, state).unwrap_or(0);
+        let previous_state = self.current_states.insert(object, state).unwrap_or(0);
         self.fingerprint ^= hash(step) ^ hash([object, previous_state]) ^ hash([object, state]);
     }
 
     fn dead_end(&self) -> DeadEnd {
-        let ready = self.ready.iter().map(|&(_, step)| Move {
+        let ready_steps = self.ready_steps.iter().map(|&(_, step)| Move {
             step,
             state: self.state_of(step),
         });
         DeadEnd {
             unplaced_count: self.unplaced_count,
-            blocked: ready
-                .filter(|it| self.steps[it.step].attempt.result.is_some())
+            blocked_moves: ready_steps
+                .filter(|blocked_move| self.steps[blocked_move.step].attempt.result.is_some())
                 .collect(),
         }
     }
 
-    fn explain(&self, deepest: &DeadEnd, objects: &Objects<'_>) -> CheckResult {
-        let lines = deepest.blocked.iter().map(|&Move { step, state }| {
-            let Step {
-                object, attempt, ..
-            } = self.steps[step];
-            let key = objects.get(object).key();
-            let key = key.map_or(String::new(), |key| format!("key {key}, "));
-            let state = self.model.describe(&self.states[state]);
-            format!("{key}{}, when {}", attempt.line(), shortened(state))
-        });
+    fn explain(&self, deepest_dead_end: &DeadEnd, objects: &Objects<'_>) -> CheckResult {
+        let lines = deepest_dead_end
+            .blocked_moves
+            .iter()
+            .map(|&Move { step, state }| {
+                let Step {
+                    object, attempt, ..
+                } = self.steps[step];
+                let key = objects.get(object).key();
+                let key = key.map_or(String::new(), |key| format!("key {key}, "));
+                let state = self.model.describe(&self.states[state]);
+                format!(
+                    "{key}{}, when {}",
+                    attempt.describe(),
+                    truncate_for_display(state)
+                )
+            });
         let property = match self.order {
             Order::Sessions => {
                 "sequentially consistent: no order that keeps the order of each process"
@@ -289,10 +296,11 @@ impl<'a, M: Sequential> Search<'a, M> {
         };
         let text = format!(
             "the history is not {property} explains every response. The longest one ends before these operations:{}",
-            list(lines)
+            format_operation_list(lines)
         );
-        let blocked = deepest.blocked.iter();
-        let operations = blocked.map(|it| self.steps[it.step].attempt.invoked);
+        let blocked_moves = deepest_dead_end.blocked_moves.iter();
+        let operations =
+            blocked_moves.map(|blocked_move| self.steps[blocked_move.step].attempt.invoked);
         CheckResult::invalid("no-valid-order", text, operations.collect())
     }
 }

@@ -9,39 +9,39 @@ use std::borrow::Cow;
 use foldhash::{HashMap, HashSet};
 
 use super::canonical::{OperationSplitter, cas_arguments};
-use super::objects::Pairing;
-use super::operations::{Function, Role, shortened};
-use super::survey::Survey;
-use super::wrapping::{field, inferred_names};
+use super::objects::PairedOperations;
+use super::operations::{Function, Role, truncate_for_display};
+use super::survey::Conventions;
+use super::wrapping::{field_with_meaning, inferred_field_options};
 use super::{CasReturns, Options};
 use crate::edn::{Cell, Value};
 use crate::external::reader::{
-    AnswerKind, Answers, Choice, Field, Payload, Transcript, mentions_outcome, option,
-    scoped_answer, spelling,
+    AnswerKind, CliOption, Field, Payload, ResponseClassifier, Transcript, format_answer_option,
+    format_option_value, mentioned_outcome, option,
 };
 use crate::history::Kind;
 
 /// The meanings of the responses in a file.
 #[derive(Debug)]
-pub(super) struct Replies {
+pub(super) struct ResponseMeanings {
     /// The responses to each function that updates an object.
-    pub answers: Vec<Answers>,
+    pub answers: Vec<ResponseClassifier>,
     /// Maps each query response that is not a plain value to the value that it represents. The
     /// entry is `None` if that value is unknown.
     results: HashMap<Cell, Option<Cell>>,
     /// Whether the file explicitly marks reads that found nothing. Otherwise `nil` may mean that
     /// the client did not record a result.
-    pub marks_not_found: bool,
+    pub has_explicit_not_found: bool,
     /// The kind of data that a compare-and-set returns, if known.
     pub cas_returns: Option<CasReturns>,
     /// Whether a `nil` response to a compare-and-set means that the register was empty.
     pub cas_may_return_nil: bool,
     /// The command-line options that reproduce the inferred settings. The list is complete only
     /// under [`Options::strict`].
-    pub choices: Vec<Choice>,
+    pub cli_options: Vec<CliOption>,
     /// A message that asks the user to define the first unrecognized response, and suggests options
     /// for doing so.
-    pub unresolved: Option<String>,
+    pub unknown_response_hint: Option<String>,
 }
 
 /// The written values that could be mistaken for status messages.
@@ -49,7 +49,7 @@ pub(super) struct Replies {
 struct WrittenValues {
     /// All written values except positive integers.
     values: HashSet<Cell>,
-    has_texts: bool,
+    has_strings: bool,
     has_lists: bool,
     has_maps: bool,
     /// Whether the user specified that reads return numbers as strings.
@@ -57,128 +57,153 @@ struct WrittenValues {
 }
 
 /// The meaning of a response to a query.
-enum Reply {
+enum QueryResponse {
     /// A value that was returned in a different form than it was written in, such as `"5"` for `5`.
     Value(Value),
     /// There is no value.
-    Nothing,
+    NotFound,
     /// An error, or an acknowledgment without the value.
     Unknown,
 }
 
-impl Replies {
+impl ResponseMeanings {
     /// Interprets all responses of a file.
-    pub fn of(
+    pub fn new(
         transcript: &mut Cow<'_, Transcript>,
-        pairing: &Pairing,
-        survey: &Survey,
+        paired_operations: &PairedOperations,
+        conventions: &Conventions,
         options: &Options<'_>,
         notes: &mut Vec<String>,
-    ) -> Replies {
-        let answers = pairing.functions.iter().map(|function| {
+    ) -> ResponseMeanings {
+        let answers = paired_operations.functions.iter().map(|function| {
             let payload = match function.role {
                 Role::Lock => Payload::Token,
-                Role::Cas => Payload::Found,
-                _ => Payload::Anything,
+                Role::Cas => Payload::CasValue,
+                _ => Payload::Any,
             };
-            Answers::new(function.name, payload)
+            ResponseClassifier::new(function.name, payload)
         });
-        let mut replies = Replies {
+        let mut responses = ResponseMeanings {
             answers: answers.collect(),
             cas_returns: options.cas_returns,
             cas_may_return_nil: false,
-            choices: Vec::from_iter(options.cas_returns.map(|it| Choice::standard(it.option()))),
-            unresolved: None,
+            cli_options: Vec::from_iter(
+                options
+                    .cas_returns
+                    .map(|cas_returns| CliOption::not_inferred(cas_returns.option())),
+            ),
+            unknown_response_hint: None,
             results: HashMap::default(),
-            marks_not_found: transcript.marks_not_found,
+            has_explicit_not_found: transcript.has_explicit_not_found,
         };
-        if survey.is_plain && !transcript.dialect.has_answers() {
-            return replies;
+        if conventions.is_jepsen_style && !transcript.dialect.has_declared_answers() {
+            return responses;
         }
-        let splitter = OperationSplitter { transcript, survey };
-        let written = WrittenValues {
+        let splitter = OperationSplitter {
+            transcript,
+            conventions,
+        };
+        let written_values = WrittenValues {
             numbers_as_text: options.numbers_as_text,
-            ..WrittenValues::of(&splitter, pairing, &options.initial)
+            ..WrittenValues::new(&splitter, paired_operations, &options.initial)
         };
         let is_declared = |answer| {
             let answer = transcript.cells.value(answer);
-            transcript.dialect.answer_in("cas", &answer).is_some()
+            transcript
+                .dialect
+                .declared_answer_kind("cas", &answer)
+                .is_some()
         };
         // The distinct query responses that need interpretation, each with its function.
-        let (mut queries, mut seen) = (Vec::new(), HashSet::default());
-        for pair in pairing
+        let (mut query_responses, mut seen) = (Vec::new(), HashSet::default());
+        for pair in paired_operations
             .pairs(transcript)
             .filter(|pair| pair.completion.kind == Some(Kind::Ok))
         {
             let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
-            let answers = &mut replies.answers[pair.function];
+            let answers = &mut responses.answers[pair.function];
             let is_number = answer.as_int().is_some();
             match pair.role {
                 Role::Query if answer.is_nothing() => {}
                 Role::Query => {
-                    let is_unusual =
-                        answer.as_int().is_none_or(|n| n <= 0) || transcript.dialect.has_answers();
-                    if is_unusual && !written.values.contains(&answer) && seen.insert(answer) {
-                        queries.push((answer, pairing.functions[pair.function]));
+                    let needs_interpretation = answer.as_int().is_none_or(|n| n <= 0)
+                        || transcript.dialect.has_declared_answers();
+                    if needs_interpretation
+                        && !written_values.values.contains(&answer)
+                        && seen.insert(answer)
+                    {
+                        query_responses.push((answer, paired_operations.functions[pair.function]));
                     }
                 }
-                _ if splitter.is_echo(&pair, answer) => answers.add_echo(),
+                _ if splitter.is_echo(&pair, answer) => answers.record_echo(),
                 Role::Increment if is_number => {}
                 // 0 and 1 are not flags if the user specified what a compare-and-set returns.
                 Role::Cas if is_number && options.cas_returns.is_some() && !is_declared(answer) => {
-                    answers.add_echo()
+                    answers.record_echo()
                 }
-                _ if is_number || answer.is_nothing() || !written.values.contains(&answer) => {
-                    answers.add(answer, transcript)
+                _ if is_number
+                    || answer.is_nothing()
+                    || !written_values.values.contains(&answer) =>
+                {
+                    answers.record(answer, transcript)
                 }
                 _ => {}
             }
         }
-        if replies.answers.iter().any(Answers::has_yes) {
-            let functions = pairing.functions.iter().zip(&mut replies.answers);
+        if responses
+            .answers
+            .iter()
+            .any(ResponseClassifier::has_success_word)
+        {
+            let functions = paired_operations
+                .functions
+                .iter()
+                .zip(&mut responses.answers);
             for (_, answers) in functions.filter(|(function, _)| function.role == Role::Cas) {
                 answers.expect_confirmation();
             }
         }
-        notes.extend(replies.unchecked_data_note(&splitter, pairing));
-        replies.infer_cas(&splitter, pairing, options);
-        replies.cas_may_return_nil = !is_declared(Cell::NIL)
+        notes.extend(responses.unchecked_data_note(&splitter, paired_operations));
+        responses.infer_cas_returns(&splitter, paired_operations, options);
+        responses.cas_may_return_nil = !is_declared(Cell::NIL)
             && matches!(
-                replies.cas_returns,
+                responses.cas_returns,
                 Some(CasReturns::Found | CasReturns::Left)
             );
-        for (function, answers) in pairing.functions.iter().zip(&replies.answers) {
-            let may_find_nil = function.role == Role::Cas && replies.cas_may_return_nil;
-            replies.unresolved = replies
-                .unresolved
+        for (function, answers) in paired_operations.functions.iter().zip(&responses.answers) {
+            let may_find_nil = function.role == Role::Cas && responses.cas_may_return_nil;
+            responses.unknown_response_hint = responses
+                .unknown_response_hint
                 .take()
-                .or_else(|| answers.unresolved(transcript, may_find_nil));
+                .or_else(|| answers.unknown_response_hint(transcript, may_find_nil));
             if options.strict {
-                replies.choices.extend(answers.choices(transcript));
+                responses
+                    .cli_options
+                    .extend(answers.cli_options(transcript));
             }
-            notes.extend(answers.note().filter(|_| !may_find_nil));
+            notes.extend(answers.assumed_success_note().filter(|_| !may_find_nil));
             notes.extend(
                 answers
                     .error_note(transcript)
                     .filter(|note| !notes.contains(note)),
             );
         }
-        replies.read(transcript, &queries, &written, notes);
+        responses.interpret_query_responses(transcript, &query_responses, &written_values, notes);
         // A map is interpreted field by field, so each of its fields needs its own option.
-        for (cell, function) in queries.iter().filter(|_| options.strict) {
+        for (cell, function) in query_responses.iter().filter(|_| options.strict) {
             let answer = transcript.cells.value(*cell);
-            if answer.as_map().is_some() && replies.results.contains_key(cell) {
-                replies
-                    .choices
-                    .extend(transcript.inferred_in(function.name, &answer));
-                replies.choices.extend(inferred_names(
+            if answer.as_map().is_some() && responses.results.contains_key(cell) {
+                responses
+                    .cli_options
+                    .extend(transcript.inferred_options_for_response(function.name, &answer));
+                responses.cli_options.extend(inferred_field_options(
                     &answer,
                     &[Field::Value, Field::Answer],
                     transcript,
                 ));
             }
         }
-        replies
+        responses
     }
 
     /// Returns a note if the response to some update contains data, such as the value before an
@@ -186,10 +211,10 @@ impl Replies {
     fn unchecked_data_note(
         &self,
         splitter: &OperationSplitter<'_>,
-        pairing: &Pairing,
+        paired_operations: &PairedOperations,
     ) -> Option<String> {
         let transcript = splitter.transcript;
-        let mut updates = pairing
+        let mut updates = paired_operations
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Update && pair.completion.kind == Some(Kind::Ok));
         updates.find_map(|pair| {
@@ -201,14 +226,14 @@ impl Replies {
                 return None;
             }
             let value = transcript.cells.value(answer);
-            let data = field(&value, Field::Value, transcript).unwrap_or(&value);
+            let data = field_with_meaning(&value, Field::Value, transcript).unwrap_or(&value);
             let is_data = data != &value || self.answers[pair.function].outcome(answer).is_none();
             let is_blank = data.is_nil() || data.as_str() == Some("");
-            let function = pairing.functions[pair.function].name;
+            let function = paired_operations.functions[pair.function].name;
             (is_data && !is_blank).then(|| {
                 format!(
                     "the values that {function} returned, such as {}, were not checked",
-                    shortened(data.to_json().to_string())
+                    truncate_for_display(data.to_json().to_string())
                 )
             })
         })
@@ -220,16 +245,16 @@ impl Replies {
     /// response equals its operation's expected value, the store is assumed to return the previous
     /// value. Otherwise, if some response equals the new value, the store is assumed to return the
     /// resulting value.
-    fn infer_cas(
+    fn infer_cas_returns(
         &mut self,
         splitter: &OperationSplitter<'_>,
-        pairing: &Pairing,
+        paired_operations: &PairedOperations,
         options: &Options<'_>,
     ) {
-        let (transcript, mut returned_values, mut inferred) =
+        let (transcript, mut returned_values, mut inferred_kind) =
             (splitter.transcript, Vec::new(), None);
         let value = |cell| transcript.cells.value(cell);
-        for pair in pairing
+        for pair in paired_operations
             .pairs(transcript)
             .filter(|pair| pair.role == Role::Cas)
         {
@@ -243,8 +268,10 @@ impl Replies {
                     cas_arguments(value(splitter.argument(&pair))),
                 );
                 match argument.as_seq() {
-                    Some([from, _]) if *from == answer => inferred = Some(CasReturns::Found),
-                    Some([_, to]) if *to == answer => _ = inferred.get_or_insert(CasReturns::Left),
+                    Some([from, _]) if *from == answer => inferred_kind = Some(CasReturns::Found),
+                    Some([_, to]) if *to == answer => {
+                        _ = inferred_kind.get_or_insert(CasReturns::Left)
+                    }
                     _ => {}
                 }
                 returned_values.push(answer);
@@ -256,20 +283,24 @@ impl Replies {
         if self.cas_returns.is_some() {
             return;
         }
-        let mut written: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
-        for pair in pairing.pairs(transcript) {
+        let mut written_values: HashSet<Value> = HashSet::from_iter([options.initial.clone()]);
+        for pair in paired_operations.pairs(transcript) {
             let argument = value(splitter.argument(&pair));
             match (pair.role, cas_arguments(argument.clone()).as_seq()) {
-                (Role::Cas, Some(values)) => written.extend(values.iter().cloned()),
-                _ => _ = written.insert(argument),
+                (Role::Cas, Some(values)) => written_values.extend(values.iter().cloned()),
+                _ => _ = written_values.insert(argument),
             }
         }
-        self.cas_returns =
-            inferred.filter(|_| returned_values.iter().all(|it| written.contains(it)));
-        if let Some(inferred) = self.cas_returns {
-            self.choices.push(Choice::inferred(inferred.option()));
+        self.cas_returns = inferred_kind.filter(|_| {
+            returned_values
+                .iter()
+                .all(|returned_value| written_values.contains(returned_value))
+        });
+        if let Some(inferred_kind) = self.cas_returns {
+            self.cli_options
+                .push(CliOption::inferred(inferred_kind.option()));
         } else {
-            self.unresolved = Some(format!(
+            self.unknown_response_hint = Some(format!(
                 "it is not known what {first} means as the answer to cas: use --cas-returns found if it is the value \
                  that the cas found, or --cas-returns version if it shows that the cas succeeded"
             ));
@@ -277,26 +308,32 @@ impl Replies {
     }
 
     /// Interprets the responses to queries.
-    fn read(
+    fn interpret_query_responses(
         &mut self,
         transcript: &mut Cow<'_, Transcript>,
-        queries: &[(Cell, Function)],
-        written: &WrittenValues,
+        query_responses: &[(Cell, Function)],
+        written_values: &WrittenValues,
         notes: &mut Vec<String>,
     ) {
         let mut noted_meanings: Vec<&str> = Vec::new();
-        for &(cell, function) in queries {
+        for &(cell, function) in query_responses {
             let answer = transcript.cells.value(cell);
-            let declared_kind = transcript.dialect.answer_in(function.name, &answer);
-            let Some(reply) =
-                written.reply(&answer, declared_kind, function.is_removal(), transcript)
-            else {
+            let declared_kind = transcript
+                .dialect
+                .declared_answer_kind(function.name, &answer);
+            let Some(response) = written_values.interpret_response(
+                &answer,
+                declared_kind,
+                function.is_removal(),
+                transcript,
+            ) else {
                 // Exempt `get`, because a string store returns concatenations that no single client wrote.
                 let may_be_message = declared_kind.is_none() && function.name != "get";
-                if may_be_message && answer.as_name().and_then(mentions_outcome).is_some() {
+                if may_be_message && answer.as_name().and_then(mentioned_outcome).is_some() {
                     self.results.insert(cell, None);
-                    self.unresolved.get_or_insert_with(|| {
-                        let [info, empty, value] = ["info", "empty", "value"].map(|it| option("answer", it, &spelling(&answer)));
+                    self.unknown_response_hint.get_or_insert_with(|| {
+                        let [info, empty, value] = ["info", "empty", "value"]
+                            .map(|meaning| option("answer", meaning, &format_option_value(&answer)));
                         format!(
                             "no client wrote {answer}, which a {} returned: use {info} if it is an error, {empty} if \
                              it means that there is no value, or {value} if it is a value",
@@ -306,35 +343,46 @@ impl Replies {
                 }
                 continue;
             };
-            let choice = match reply {
+            let cli_option = match response {
                 _ if declared_kind.is_some() || answer.as_map().is_some() => None,
-                Reply::Value(_) => Some("--numbers-as-text".to_owned()),
-                Reply::Nothing => Some(scoped_answer(function.name, AnswerKind::Empty, &answer)),
-                Reply::Unknown => Some(scoped_answer(function.name, AnswerKind::Open, &answer)),
+                QueryResponse::Value(_) => Some("--numbers-as-text".to_owned()),
+                QueryResponse::NotFound => Some(format_answer_option(
+                    function.name,
+                    AnswerKind::Empty,
+                    &answer,
+                )),
+                QueryResponse::Unknown => Some(format_answer_option(
+                    function.name,
+                    AnswerKind::Indeterminate,
+                    &answer,
+                )),
             };
-            if let Some(option) =
-                choice.filter(|it| self.choices.last().is_none_or(|last| last.option != *it))
-            {
-                let is_declared = written.numbers_as_text && matches!(reply, Reply::Value(_));
-                self.choices.push(if is_declared {
-                    Choice::standard(option)
+            if let Some(option) = cli_option.filter(|text| {
+                self.cli_options
+                    .last()
+                    .is_none_or(|last| last.option != *text)
+            }) {
+                let is_declared =
+                    written_values.numbers_as_text && matches!(response, QueryResponse::Value(_));
+                self.cli_options.push(if is_declared {
+                    CliOption::not_inferred(option)
                 } else {
-                    Choice::inferred(option)
+                    CliOption::inferred(option)
                 });
             }
-            let is_not_found = matches!(reply, Reply::Nothing)
+            let is_not_found = matches!(response, QueryResponse::NotFound)
                 && transcript.answer_kind(&answer) == Some(AnswerKind::Empty);
-            let (result, meaning) = match reply {
-                Reply::Value(value) => {
+            let (result, meaning) = match response {
+                QueryResponse::Value(value) => {
                     let number = value.as_int().and_then(Cell::int);
                     let cell = number.unwrap_or_else(|| transcript.to_mut().cells.cell(&value));
                     (Some(cell), "the number that it shows")
                 }
-                Reply::Nothing => (Some(Cell::NIL), "no value"),
-                Reply::Unknown => (None, "a message without a value"),
+                QueryResponse::NotFound => (Some(Cell::NIL), "no value"),
+                QueryResponse::Unknown => (None, "a message without a value"),
             };
             self.results.insert(cell, result);
-            self.marks_not_found |=
+            self.has_explicit_not_found |=
                 is_not_found || (result == Some(Cell::NIL) && answer.as_map().is_none());
             let is_certain =
                 (answer.as_map().is_some() && result.is_some()) || declared_kind.is_some();
@@ -350,10 +398,11 @@ impl Replies {
 
     /// Returns the value that a query response represents, or `None` if the response carries no
     /// value.
-    pub fn result(&self, answer: Cell) -> Option<Cell> {
-        match self.results.is_empty() {
-            true => Some(answer),
-            false => self.results.get(&answer).copied().unwrap_or(Some(answer)),
+    pub fn query_result(&self, answer: Cell) -> Option<Cell> {
+        if self.results.is_empty() {
+            Some(answer)
+        } else {
+            self.results.get(&answer).copied().unwrap_or(Some(answer))
         }
     }
 }
@@ -370,10 +419,14 @@ impl CasReturns {
 }
 
 impl WrittenValues {
-    fn of(splitter: &OperationSplitter<'_>, pairing: &Pairing, initial: &Value) -> WrittenValues {
-        let (mut written, cells) = (WrittenValues::default(), &splitter.transcript.cells);
-        written.values.extend(cells.find(initial));
-        for pair in pairing.pairs(splitter.transcript) {
+    fn new(
+        splitter: &OperationSplitter<'_>,
+        paired_operations: &PairedOperations,
+        initial: &Value,
+    ) -> WrittenValues {
+        let (mut written_values, cells) = (WrittenValues::default(), &splitter.transcript.cells);
+        written_values.values.extend(cells.find(initial));
+        for pair in paired_operations.pairs(splitter.transcript) {
             let argument = splitter.argument(&pair);
             let values = match (pair.role, cells.as_seq(argument)) {
                 (Role::Cas, Some(values)) => values,
@@ -382,28 +435,28 @@ impl WrittenValues {
             };
             for value in values
                 .iter()
-                .filter(|it| it.as_int().is_none_or(|n| n <= 0))
+                .filter(|value| value.as_int().is_none_or(|n| n <= 0))
             {
-                written.has_texts |= cells.as_name(*value).is_some();
-                written.has_maps |= cells
+                written_values.has_strings |= cells.as_name(*value).is_some();
+                written_values.has_maps |= cells
                     .as_other(*value)
-                    .is_some_and(|it| it.as_map().is_some());
-                written.has_lists |= cells.as_seq(*value).is_some();
-                written.values.insert(*value);
+                    .is_some_and(|value| value.as_map().is_some());
+                written_values.has_lists |= cells.as_seq(*value).is_some();
+                written_values.values.insert(*value);
             }
         }
-        written
+        written_values
     }
 
     /// Interprets a response that matches no written value. Returns `None` if the response should
     /// still be treated as a plain value.
-    fn reply(
+    fn interpret_response(
         &self,
         answer: &Value,
         declared_kind: Option<AnswerKind>,
         is_removal: bool,
         transcript: &Transcript,
-    ) -> Option<Reply> {
+    ) -> Option<QueryResponse> {
         let answer_kind = declared_kind.or_else(|| match answer {
             // Treat `false`, 0, -1, `""` and `[]` as "empty" only for removals from a collection.
             // For a register, any of them can be the initial value.
@@ -419,29 +472,32 @@ impl WrittenValues {
             Value::Map(_) if !self.has_maps => transcript.answer_kind(answer),
             _ => None,
         });
-        let inner = [Field::Value, Field::Answer].map(|it| field(answer, it, transcript));
+        let inner = [Field::Value, Field::Answer]
+            .map(|meaning| field_with_meaning(answer, meaning, transcript));
         match (
             answer_kind,
             inner[0].or(inner[1]).filter(|_| !self.has_maps),
         ) {
             (Some(AnswerKind::Data), _) => None,
-            (Some(AnswerKind::Empty), _) => Some(Reply::Nothing),
-            (Some(AnswerKind::No | AnswerKind::Open), _) => Some(Reply::Unknown),
-            // Wrappers can be nested, as in `{"result": {"value": 5, "err": ""}}`.
-            (_, Some(inner)) if field(inner, Field::Value, transcript).is_some() => {
-                self.reply(inner, None, is_removal, transcript)
+            (Some(AnswerKind::Empty), _) => Some(QueryResponse::NotFound),
+            (Some(AnswerKind::Failure | AnswerKind::Indeterminate), _) => {
+                Some(QueryResponse::Unknown)
             }
-            (_, Some(inner)) => Some(Reply::Value(
+            // Wrappers can be nested, as in `{"result": {"value": 5, "err": ""}}`.
+            (_, Some(inner)) if field_with_meaning(inner, Field::Value, transcript).is_some() => {
+                self.interpret_response(inner, None, is_removal, transcript)
+            }
+            (_, Some(inner)) => Some(QueryResponse::Value(
                 self.parse_numeric_strings(inner, transcript)
                     .unwrap_or(inner.clone()),
             )),
             _ if answer.as_map().is_some_and(|map| map.is_empty()) && !self.has_maps => {
-                Some(Reply::Nothing)
+                Some(QueryResponse::NotFound)
             }
-            (Some(AnswerKind::Yes), None) => Some(Reply::Unknown),
+            (Some(AnswerKind::Success), None) => Some(QueryResponse::Unknown),
             _ => self
                 .parse_numeric_strings(answer, transcript)
-                .map(Reply::Value),
+                .map(QueryResponse::Value),
         }
     }
 
@@ -451,7 +507,7 @@ impl WrittenValues {
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {
             _ if !self.numbers_as_text
-                && (self.has_texts || self.has_lists || !transcript.is_json) =>
+                && (self.has_strings || self.has_lists || !transcript.is_json) =>
             {
                 None
             }

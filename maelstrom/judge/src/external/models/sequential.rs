@@ -20,10 +20,11 @@ impl Model for Mutex {
         false
     }
 
-    fn step(&self, held: &bool, is_acquire: &bool) -> Vec<bool> {
-        match held == is_acquire {
-            true => Vec::new(),
-            false => vec![*is_acquire],
+    fn step(&self, is_held: &bool, is_acquire: &bool) -> Vec<bool> {
+        if is_held == is_acquire {
+            Vec::new()
+        } else {
+            vec![*is_acquire]
         }
     }
 }
@@ -33,8 +34,8 @@ impl Sequential for Mutex {
         Some(f == "acquire")
     }
 
-    fn describe(&self, held: &bool) -> String {
-        let state = if *held { "held" } else { "free" };
+    fn describe(&self, is_held: &bool) -> String {
+        let state = if *is_held { "held" } else { "free" };
         format!("the lock was {state}")
     }
 }
@@ -51,19 +52,19 @@ pub(super) enum StringOp {
 }
 
 /// One key of a string store.
-pub(super) struct Strings {
+pub(super) struct StringStore {
     initial: String,
 }
 
-impl Strings {
-    pub fn new(initial: &Value) -> Strings {
-        Strings {
-            initial: text(initial),
+impl StringStore {
+    pub fn new(initial: &Value) -> StringStore {
+        StringStore {
+            initial: to_text(initial),
         }
     }
 }
 
-fn text(value: &Value) -> String {
+fn to_text(value: &Value) -> String {
     match value {
         Value::Nil => String::new(),
         Value::Str(text) => text.to_string(),
@@ -71,7 +72,7 @@ fn text(value: &Value) -> String {
     }
 }
 
-impl Model for Strings {
+impl Model for StringStore {
     type State = String;
     type Op = StringOp;
 
@@ -103,13 +104,13 @@ impl Model for Strings {
     }
 }
 
-impl Sequential for Strings {
+impl Sequential for StringStore {
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<StringOp> {
         Some(match f {
-            "put" => StringOp::Put(text(argument)),
-            "append" => StringOp::Append(text(argument)),
+            "put" => StringOp::Put(to_text(argument)),
+            "append" => StringOp::Append(to_text(argument)),
             _ => match result {
-                Some(result) => StringOp::Get(text(result)),
+                Some(result) => StringOp::Get(to_text(result)),
                 // A get without a response constrains nothing, and the search skips it.
                 None => StringOp::Get(String::new()),
             },
@@ -136,8 +137,8 @@ pub(super) struct Register {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RegisterAccess {
     /// The value that the operation observed, if known.
-    found: Option<Value>,
-    written: Option<Value>,
+    observed_value: Option<Value>,
+    written_value: Option<Value>,
 }
 
 impl Model for Register {
@@ -148,13 +149,16 @@ impl Model for Register {
         self.initial.clone()
     }
 
-    fn step(&self, held: &Value, op: &RegisterAccess) -> Vec<Value> {
-        let is_consistent = op.found.as_ref().is_none_or(|found| found == held);
-        Vec::from_iter(is_consistent.then(|| op.written.as_ref().unwrap_or(held).clone()))
+    fn step(&self, state: &Value, op: &RegisterAccess) -> Vec<Value> {
+        let is_consistent = op
+            .observed_value
+            .as_ref()
+            .is_none_or(|observed_value| observed_value == state);
+        Vec::from_iter(is_consistent.then(|| op.written_value.as_ref().unwrap_or(state).clone()))
     }
 
     fn is_read(&self, op: &RegisterAccess) -> bool {
-        op.written.is_none()
+        op.written_value.is_none()
     }
 }
 
@@ -165,20 +169,25 @@ impl Sequential for Register {
         argument: &Value,
         result: Option<&Value>,
     ) -> Option<RegisterAccess> {
-        let (found, written) = match (f, cas_arguments(argument.clone()).as_seq()) {
+        let (observed_value, written_value) = match (f, cas_arguments(argument.clone()).as_seq()) {
             ("read", _) => (
-                result.filter(|it| self.strict_nil || !it.is_nil()).cloned(),
+                result
+                    .filter(|value| self.strict_nil || !value.is_nil())
+                    .cloned(),
                 None,
             ),
             ("write", _) => (None, Some(argument.clone())),
             (_, Some([from, to])) => (Some(from.clone()), Some(to.clone())),
             _ => return None,
         };
-        Some(RegisterAccess { found, written })
+        Some(RegisterAccess {
+            observed_value,
+            written_value,
+        })
     }
 
-    fn describe(&self, held: &Value) -> String {
-        format!("the register held {held}")
+    fn describe(&self, state: &Value) -> String {
+        format!("the register held {state}")
     }
 }
 
@@ -201,11 +210,11 @@ impl Model for Set {
         BTreeSet::new()
     }
 
-    fn step(&self, held: &BTreeSet<Value>, op: &SetAccess) -> Vec<BTreeSet<Value>> {
+    fn step(&self, state: &BTreeSet<Value>, op: &SetAccess) -> Vec<BTreeSet<Value>> {
         match op {
-            SetAccess::Read(Some(result)) if result != held => Vec::new(),
-            SetAccess::Read(_) => vec![held.clone()],
-            SetAccess::Add(element) => vec![held.iter().chain([element]).cloned().collect()],
+            SetAccess::Read(Some(result)) if result != state => Vec::new(),
+            SetAccess::Read(_) => vec![state.clone()],
+            SetAccess::Add(element) => vec![state.iter().chain([element]).cloned().collect()],
         }
     }
 
@@ -225,11 +234,11 @@ impl Sequential for Set {
         })
     }
 
-    fn size(&self, held: &BTreeSet<Value>) -> usize {
-        1 + held.len()
+    fn size(&self, state: &BTreeSet<Value>) -> usize {
+        1 + state.len()
     }
 
-    fn describe(&self, held: &BTreeSet<Value>) -> String {
-        format!("the set held {}", Value::vector(held.iter().cloned()))
+    fn describe(&self, state: &BTreeSet<Value>) -> String {
+        format!("the set held {}", Value::vector(state.iter().cloned()))
     }
 }

@@ -21,13 +21,13 @@ use crate::edn::Value;
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     if !settings.is_eventual {
-        return Box::new(linearizable(&attempts));
+        return Box::new(check_linearizability(&attempts));
     }
-    if let Some(violation) = unexpected_element(&attempts) {
+    if let Some(violation) = find_unexpected_element(&attempts) {
         return Box::new(violation);
     }
     // The `set_full` checker expects lists, not sets.
-    let history = object.history_with(|value| match value {
+    let history = object.history_with_mapped_values(|value| match value {
         Value::Set(elements) => Value::vector(*elements),
         other => other,
     });
@@ -35,19 +35,24 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 }
 
 /// Finds a read that returned an element before any client had begun to add that element.
-fn unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
-    let mut added: BTreeMap<&Value, usize> = BTreeMap::new();
+fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
+    let mut first_add_index: BTreeMap<&Value, usize> = BTreeMap::new();
     for add in attempts.iter().filter(|attempt| attempt.f == "add") {
-        added.entry(&add.argument).or_insert(add.invoked);
+        first_add_index.entry(&add.argument).or_insert(add.invoked);
     }
     attempts
         .iter()
-        .filter(|it| it.f == "read")
+        .filter(|attempt| attempt.f == "read")
         .find_map(|read| {
-            let is_added =
-                |element: &Value| added.get(element).is_some_and(|at| *at < read.returned);
-            let shown = elements(read.result.as_ref()?)?;
-            let element = shown.into_iter().find(|element| !is_added(element))?;
+            let is_added = |element: &Value| {
+                first_add_index
+                    .get(element)
+                    .is_some_and(|add_index| *add_index < read.returned)
+            };
+            let read_elements = elements(read.result.as_ref()?)?;
+            let element = read_elements
+                .into_iter()
+                .find(|element| !is_added(element))?;
             let summary = format!("a read shows {element}, which had not been added");
             Some(CheckResult::with_proof(
                 "unexpected-element",
@@ -58,25 +63,25 @@ fn unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
 }
 
 /// The index of an element, in order of first appearance.
-type Element = u32;
+type ElementId = u32;
 
 /// A read and its elements, in ascending order.
 struct Read<'h> {
     attempt: &'h Attempt,
-    shown: Vec<Element>,
+    element_ids: Vec<ElementId>,
 }
 
-pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
+pub(super) fn check_linearizability(attempts: &[Attempt]) -> CheckResult {
     let attempts_of = |f: &'static str| attempts.iter().filter(move |attempt| attempt.f == f);
-    let mut numbers: BTreeMap<&Value, Element> = BTreeMap::new();
+    let mut ids_by_value: BTreeMap<&Value, ElementId> = BTreeMap::new();
     let mut adds: Vec<Vec<&Attempt>> = Vec::new();
     for add in attempts_of("add") {
-        let next = adds.len() as Element;
-        let number = *numbers.entry(&add.argument).or_insert(next);
-        if number == next {
+        let next = adds.len() as ElementId;
+        let id = *ids_by_value.entry(&add.argument).or_insert(next);
+        if id == next {
             adds.push(Vec::new());
         }
-        adds[number as usize].push(add);
+        adds[id as usize].push(add);
     }
     let mut reads = Vec::new();
     for read in attempts_of("read") {
@@ -86,12 +91,12 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
         let Some(elements) = elements(result) else {
             return CheckResult::unknown(format!(
                 "a read must return a collection of elements: {}",
-                read.line()
+                read.describe()
             ));
         };
-        let mut shown = Vec::with_capacity(elements.len());
+        let mut element_ids = Vec::with_capacity(elements.len());
         for element in elements {
-            let Some(number) = numbers.get(element) else {
+            let Some(id) = ids_by_value.get(element) else {
                 let summary = format!("a read shows {element}, which was never added");
                 return CheckResult::with_proof(
                     "unexpected-element",
@@ -99,27 +104,27 @@ pub(super) fn linearizable(attempts: &[Attempt]) -> CheckResult {
                     &[(read, read.returned)],
                 );
             };
-            shown.push(*number);
+            element_ids.push(*id);
         }
-        shown.sort_unstable();
-        shown.dedup();
+        element_ids.sort_unstable();
+        element_ids.dedup();
         reads.push(Read {
             attempt: read,
-            shown,
+            element_ids,
         });
     }
     if reads.is_empty() {
         return CheckResult::unknown("no read shows the set, so nothing was tested");
     }
-    reads.sort_by_key(|read| read.shown.len());
-    match layers(&reads, &adds) {
+    reads.sort_by_key(|read| read.element_ids.len());
+    match assign_layers(&reads, &adds) {
         Ok(layers) => check_real_time_order(layers),
         Err(violation) => violation,
     }
 }
 
-pub(super) fn elements(shown: &Value) -> Option<Vec<&Value>> {
-    match shown {
+pub(super) fn elements(value: &Value) -> Option<Vec<&Value>> {
+    match value {
         Value::Nil => Some(Vec::new()),
         Value::Set(elements) => Some(elements.iter().collect()),
         other => Some(other.as_seq()?.iter().collect()),
@@ -137,29 +142,33 @@ struct LayeredOperation<'h> {
 
 /// Assigns operations to layers. Reads with the same elements share an even layer, and each addition
 /// goes on the odd layer just below the first read that returns its element.
-fn layers<'h>(
+fn assign_layers<'h>(
     reads: &[Read<'h>],
     adds: &[Vec<&'h Attempt>],
 ) -> Result<Vec<LayeredOperation<'h>>, CheckResult> {
-    let mut placed = Vec::new();
+    let mut operations = Vec::new();
     let mut first_read_layer = vec![None; adds.len()];
     let mut layer = 0;
     let mut previous_read: Option<&Read<'_>> = None;
-    for equal_reads in reads.chunk_by(|a, b| a.shown == b.shown) {
-        let shown_elements = &equal_reads[0].shown;
-        let is_missing = |element: &&Element| shown_elements.binary_search(element).is_err();
+    for equal_reads in reads.chunk_by(|a, b| a.element_ids == b.element_ids) {
+        let current_element_ids = &equal_reads[0].element_ids;
+        let is_missing = |element: &&ElementId| current_element_ids.binary_search(element).is_err();
         if let Some(previous_read) = previous_read
-            && let Some(missing) = previous_read.shown.iter().find(is_missing)
+            && let Some(missing_element) = previous_read.element_ids.iter().find(is_missing)
         {
-            let missing = &adds[*missing as usize][0].argument;
-            return Err(incomparable(previous_read, &equal_reads[0], missing));
+            let missing_element = &adds[*missing_element as usize][0].argument;
+            return Err(incomparable_reads_result(
+                previous_read,
+                &equal_reads[0],
+                missing_element,
+            ));
         }
         previous_read = equal_reads.last();
         layer += 2;
-        for element in shown_elements {
+        for element in current_element_ids {
             first_read_layer[*element as usize].get_or_insert(layer);
         }
-        placed.extend(equal_reads.iter().map(|read| LayeredOperation {
+        operations.extend(equal_reads.iter().map(|read| LayeredOperation {
             layer,
             attempt: read.attempt,
             is_repeated: false,
@@ -169,7 +178,7 @@ fn layers<'h>(
         // Skip an indeterminate addition if no read returned its element, because the addition may
         // not have taken effect.
         let took_effect = |add: &&&Attempt| read_layer.is_some() || add.result.is_some();
-        placed.extend(adds.iter().filter(took_effect).enumerate().map(|(i, add)| {
+        operations.extend(adds.iter().filter(took_effect).enumerate().map(|(i, add)| {
             LayeredOperation {
                 layer: read_layer.unwrap_or(layer + 2) - 1,
                 attempt: add,
@@ -177,12 +186,12 @@ fn layers<'h>(
             }
         }));
     }
-    placed.sort_by_key(|placed| placed.layer);
-    Ok(placed)
+    operations.sort_by_key(|operation| operation.layer);
+    Ok(operations)
 }
 
-fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckResult {
-    let describe_read = |read: &Read<'_>| read.attempt.line();
+fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckResult {
+    let describe_read = |read: &Read<'_>| read.attempt.describe();
     let mut operations = vec![first.attempt.returned, second.attempt.returned];
     operations.sort_unstable();
     let text = format!(
@@ -196,30 +205,31 @@ fn incomparable(first: &Read<'_>, second: &Read<'_>, missing: &Value) -> CheckRe
 /// Checks that no operation ended before an operation of a lower layer began, and returns a
 /// linearization.
 fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
-    let start_of = |placed: &LayeredOperation<'_>| placed.attempt.invoked;
-    let mut latest: Option<&LayeredOperation<'_>> = None;
+    let start_of = |operation: &LayeredOperation<'_>| operation.attempt.invoked;
+    let mut latest_started: Option<&LayeredOperation<'_>> = None;
     // Each operation takes effect as soon as it has begun and all lower layers have taken effect.
-    let mut points = Vec::with_capacity(layers.len());
+    let mut linearization_points = Vec::with_capacity(layers.len());
     for layer in layers.chunk_by(|a, b| a.layer == b.layer) {
-        for placed in layer {
-            if let Some(latest) = latest.filter(|latest| start_of(latest) > placed.attempt.returned)
+        for operation in layer {
+            if let Some(latest_started) = latest_started
+                .filter(|latest_started| start_of(latest_started) > operation.attempt.returned)
             {
-                return contradiction(latest, placed);
+                return real_time_violation(latest_started, operation);
             }
-            points.push((
-                latest.map_or(0, start_of).max(start_of(placed)),
-                placed.layer,
-                start_of(placed),
+            linearization_points.push((
+                latest_started.map_or(0, start_of).max(start_of(operation)),
+                operation.layer,
+                start_of(operation),
             ));
         }
-        let first_occurrences = layer.iter().filter(|placed| !placed.is_repeated);
-        latest = first_occurrences
-            .chain(latest)
-            .max_by_key(|placed| start_of(placed));
+        let first_occurrences = layer.iter().filter(|operation| !operation.is_repeated);
+        latest_started = first_occurrences
+            .chain(latest_started)
+            .max_by_key(|operation| start_of(operation));
     }
-    points.sort_unstable();
+    linearization_points.sort_unstable();
     CheckResult {
-        order: points
+        order: linearization_points
             .into_iter()
             .map(|(.., operation)| operation)
             .collect(),
@@ -228,8 +238,8 @@ fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
 }
 
 /// Explains a violation: `lower` must come first, but began after `upper` had ended.
-fn contradiction(lower: &LayeredOperation<'_>, upper: &LayeredOperation<'_>) -> CheckResult {
-    let is_read = |placed: &LayeredOperation<'_>| placed.attempt.f == "read";
+fn real_time_violation(lower: &LayeredOperation<'_>, upper: &LayeredOperation<'_>) -> CheckResult {
+    let is_read = |operation: &LayeredOperation<'_>| operation.attempt.f == "read";
     let (anomaly, summary) = match (is_read(lower), is_read(upper)) {
         (true, false) => (
             "lost-element",

@@ -7,78 +7,87 @@
 //! Mathur, "Efficient Decrease-and-Conquer Linearizability Monitoring", 2025.
 
 use super::check_result::CheckResult;
-use super::elements::{Element, invalid, split_where_empty};
+use super::elements::{Element, split_where_empty, violation_with_proof};
 use crate::check::object::minimize;
 
 /// Counterexamples with more elements than this are not minimized.
-const MINIMIZE_MAX: usize = 500;
+const MAX_ELEMENTS_TO_MINIMIZE: usize = 500;
 
 /// Returns the deadline for popping `element`. The deadline is the earliest time by which some
 /// element below it has certainly been popped.
-pub(super) fn pop_deadline(element: &Element<'_>, all: &[Element<'_>]) -> usize {
+pub(super) fn pop_deadline(element: &Element<'_>, all_elements: &[Element<'_>]) -> usize {
     let is_below = |other: &&Element<'_>| {
-        other.present_from() < element.put.invoked && other.present_until() > element.present_from()
+        other.present_from() < element.addition.invoked
+            && other.present_until() > element.present_from()
     };
-    let removal_times = all.iter().filter(is_below).map(Element::absent_from);
+    let removal_times = all_elements
+        .iter()
+        .filter(is_below)
+        .map(Element::absent_from);
     removal_times.min().unwrap_or(usize::MAX)
 }
 
 /// Finds a minimal set of elements whose lifetimes cannot be nested.
 pub(super) fn nesting_violation(elements: &[Element<'_>]) -> Option<CheckResult> {
-    let mut smallest = unnestable(elements.to_vec())?;
-    if smallest.len() <= MINIMIZE_MAX {
+    let mut counterexample = find_unnestable(elements.to_vec())?;
+    if counterexample.len() <= MAX_ELEMENTS_TO_MINIMIZE {
         // Greedy minimization is sound, because discarding an element never creates a violation.
-        smallest = minimize(smallest, |_| false, unnestable);
+        counterexample = minimize(counterexample, |_| false, find_unnestable);
     }
-    smallest.sort_by_key(Element::present_from);
-    let summary = match &smallest[..] {
+    counterexample.sort_by_key(Element::present_from);
+    let summary = match &counterexample[..] {
         [below, above] => format!("{} was removed from below {}", below.value, above.value),
         larger_set => format!(
             "no order of the operations on these {} elements explains them",
             larger_set.len()
         ),
     };
-    Some(invalid("not-nested", summary, None, smallest))
+    Some(violation_with_proof(
+        "not-nested",
+        summary,
+        None,
+        counterexample,
+    ))
 }
 
 /// Returns elements whose lifetimes cannot be nested, or `None` if there are none.
-fn unnestable<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
+fn find_unnestable<'a>(elements: Vec<Element<'a>>) -> Option<Vec<Element<'a>>> {
     let mut parts = vec![elements];
     while let Some(mut part) = parts.pop() {
         // Discard the elements that can be popped right after they are pushed.
         part.retain(|element| element.present_from() < element.present_until());
-        let mut split = split_where_empty(without_outermost(part));
-        if split.len() == 1 {
-            return split.pop().map(|(_, unnestable)| unnestable);
+        let mut groups = split_where_empty(without_outermost(part));
+        if groups.len() == 1 {
+            return groups.pop().map(|(_, group)| group);
         }
-        parts.extend(split.into_iter().map(|(_, part)| part));
+        parts.extend(groups.into_iter().map(|(_, part)| part));
     }
     None
 }
 
 /// Discards elements that can be pushed before all others and popped after them.
 fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
-    let mut remains = vec![true; elements.len()];
+    let mut is_retained = vec![true; elements.len()];
     let order_by = |key: &dyn Fn(&Element<'_>) -> usize| {
         let mut order: Vec<usize> = (0..elements.len()).collect();
         order.sort_by_key(|&position| key(&elements[position]));
         order
     };
-    let by_push_start = order_by(&|element| element.put.invoked);
+    let by_push_start = order_by(&|element| element.addition.invoked);
     let by_push_end = order_by(&|element| element.present_from());
-    let mut by_pop = order_by(&|element| element.present_until());
-    by_pop.reverse();
+    let mut by_pop_start = order_by(&|element| element.present_until());
+    by_pop_start.reverse();
     // For each of the three sorted lists, the position of the first element that has not been
     // discarded.
     let mut starts = [0; 3];
     loop {
         for (start, order) in starts
             .iter_mut()
-            .zip([&by_push_start, &by_push_end, &by_pop])
+            .zip([&by_push_start, &by_push_end, &by_pop_start])
         {
             while order
                 .get(*start)
-                .is_some_and(|&position| !remains[position])
+                .is_some_and(|&position| !is_retained[position])
             {
                 *start += 1;
             }
@@ -87,13 +96,14 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
             order
                 .iter()
                 .copied()
-                .find(|&other| remains[other] && other != position)
+                .find(|&other| is_retained[other] && other != position)
         };
         let is_outermost = |position: usize| {
             let element = &elements[position];
             let first_pushed = first_except(&by_push_end[starts[1]..], position);
-            let last_popped = first_except(&by_pop[starts[2]..], position);
-            first_pushed.is_none_or(|other| element.put.invoked < elements[other].present_from())
+            let last_popped = first_except(&by_pop_start[starts[2]..], position);
+            first_pushed
+                .is_none_or(|other| element.addition.invoked < elements[other].present_from())
                 && last_popped.is_none_or(|other| {
                     // An element that is never popped can stay at the bottom.
                     element.removal.is_none()
@@ -107,18 +117,18 @@ fn without_outermost<'a>(elements: Vec<Element<'a>>) -> Vec<Element<'a>> {
         let candidates = by_push_start[starts[0]..]
             .iter()
             .copied()
-            .filter(|&position| remains[position]);
+            .filter(|&position| is_retained[position]);
         let mut candidates = candidates.take_while(|&position| {
-            elements[position].put.invoked <= elements[first].present_from()
+            elements[position].addition.invoked <= elements[first].present_from()
         });
         let Some(outermost) = candidates.find(|&position| is_outermost(position)) else {
             break;
         };
-        remains[outermost] = false;
+        is_retained[outermost] = false;
     }
-    let flagged_elements = elements.into_iter().zip(remains);
-    flagged_elements
-        .filter(|(_, remains)| *remains)
+    let elements_with_flags = elements.into_iter().zip(is_retained);
+    elements_with_flags
+        .filter(|(_, is_retained)| *is_retained)
         .map(|(element, _)| element)
         .collect()
 }

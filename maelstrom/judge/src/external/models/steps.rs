@@ -10,7 +10,9 @@ use std::collections::BTreeSet;
 use super::check_result::CheckResult;
 use crate::check::Analysis;
 use crate::edn::Value;
-use crate::external::reader::{AnswerKind, Choice, Field, Transcript, mentions_outcome, option};
+use crate::external::reader::{
+    AnswerKind, CliOption, Field, Transcript, mentioned_outcome, option,
+};
 use crate::history::{History, Kind, Operation};
 
 /// A function that classifies a response.
@@ -22,23 +24,23 @@ struct KeyField<'a> {
     value: &'a Value,
     /// Whether the user declared the field as a key. If so, the field's value is also combined with
     /// the key of each step.
-    is_given: bool,
+    is_declared: bool,
 }
 
 impl<'a> KeyField<'a> {
-    fn of(operation: &'a Operation, transcript: &Transcript) -> Option<KeyField<'a>> {
+    fn find(operation: &'a Operation, transcript: &Transcript) -> Option<KeyField<'a>> {
         let is_key =
             |name: &str| name == "key" || transcript.dialect.field(name) == Some(Field::Key);
         let (name, value) = operation.extra.iter().find(|(name, _)| is_key(name))?;
         Some(KeyField {
             value,
-            is_given: transcript.dialect.is_given_key(name),
+            is_declared: transcript.dialect.is_declared_key(name),
         })
     }
 
     /// Returns a copy of `step` with the composite key `[field_value step_key]`.
-    fn qualify(self, step: &Value) -> Value {
-        let mut parts = parts(step).to_vec();
+    fn qualify_step_key(self, step: &Value) -> Value {
+        let mut parts = step_parts(step).to_vec();
         parts[1] = Value::vector([self.value.clone(), parts[1].clone()]);
         Value::vector(parts)
     }
@@ -48,42 +50,44 @@ impl<'a> KeyField<'a> {
 /// and `transcript` classifies the responses.
 pub(super) fn check(
     history: &History,
-    write: &str,
+    write_name: &str,
     transcript: &Transcript,
     checker: impl Fn(&History) -> Box<dyn Analysis>,
 ) -> Box<dyn Analysis> {
     let is_canonical_step = |step: &Value| match step.as_seq() {
         Some([Value::Keyword(name), _, value]) => {
-            &**name == "r" || &**name == write && value.as_name().is_none()
+            &**name == "r" || &**name == write_name && value.as_name().is_none()
         }
         _ => false,
     };
     let is_canonical = |operation: &Operation| {
         let steps = operation.value.as_seq().filter(|_| operation.f == "txn");
         steps.is_some_and(|steps| steps.iter().all(is_canonical_step))
-            && KeyField::of(operation, transcript).is_none_or(|key| !key.is_given)
+            && KeyField::find(operation, transcript).is_none_or(|key| !key.is_declared)
     };
     if history.clients().all(is_canonical)
         || history.well_formed().is_err() && history.pairs().next().is_some()
     {
         return checker(history);
     }
-    let mut canonical = History::default();
+    let mut canonical_history = History::default();
     for operation in history.iter() {
         let mut operation = operation.clone();
         if operation.is_client() {
             let invocation = history.invocation(&operation).unwrap_or(&operation);
             let completion = history.completion(invocation).unwrap_or(invocation);
-            let Some((outcome, steps)) =
-                transaction(invocation, completion, write, transcript, &mut |it| {
-                    transcript.answer_kind(it)
-                })
-            else {
+            let Some((outcome, steps)) = canonical_transaction(
+                invocation,
+                completion,
+                write_name,
+                transcript,
+                &mut |answer| transcript.answer_kind(answer),
+            ) else {
                 let (index, f, value) = (completion.index, &completion.f, &completion.value);
                 return Box::new(CheckResult::unknown(format!(
-                    "operation {index} is not a transaction of steps such as [:r key value] and [:{write} key \
+                    "operation {index} is not a transaction of steps such as [:r key value] and [:{write_name} key \
                      value]: {f} {value}. If its steps have other names, use --operation r=NAME and --operation \
-                     {write}=NAME. If this is an answer, give it a meaning with --answer"
+                     {write_name}=NAME. If this is an answer, give it a meaning with --answer"
                 )));
             };
             (operation.f, operation.value) = ("txn".into(), Value::vector(steps));
@@ -91,22 +95,28 @@ pub(super) fn check(
                 operation.kind = outcome;
             }
         }
-        canonical.push_numbered(operation);
+        canonical_history.push_numbered(operation);
     }
-    checker(&canonical)
+    checker(&canonical_history)
 }
 
 /// Returns the options that define nonstandard step names and the status words in responses.
-pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
-    let history = transcript.to_history_of_answers();
-    let (mut names, mut words) = (BTreeSet::new(), Vec::new());
+pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliOption> {
+    let history = transcript.to_history_with_responses();
+    let (mut names, mut status_options) = (BTreeSet::new(), Vec::new());
     for operation in history.clients() {
         if operation.kind == Kind::Ok {
             let invocation = history.invocation(operation).unwrap_or(operation);
-            transaction(invocation, operation, write, transcript, &mut |answer| {
-                words.extend(transcript.inferred_in("", answer));
-                transcript.answer_kind(answer)
-            });
+            canonical_transaction(
+                invocation,
+                operation,
+                write_name,
+                transcript,
+                &mut |answer| {
+                    status_options.extend(transcript.inferred_options_for_response("", answer));
+                    transcript.answer_kind(answer)
+                },
+            );
         }
         let steps = operation.value.as_seq().unwrap_or_default().iter();
         let listed_steps = steps.filter_map(|step| {
@@ -120,113 +130,133 @@ pub(super) fn choices(transcript: &Transcript, write: &str) -> Vec<Choice> {
                 .chain([&*operation.f]),
         );
     }
-    let choice = |name: &str| {
+    let option_for_name = |name: &str| {
         let name = name.trim_start_matches(':');
-        let meaning = step_name(name, write).filter(|meaning| *meaning != name)?;
-        Some(Choice::inferred(option("operation", meaning, name)))
+        let meaning = step_name(name, write_name).filter(|meaning| *meaning != name)?;
+        Some(CliOption::inferred(option("operation", meaning, name)))
     };
-    names.into_iter().filter_map(choice).chain(words).collect()
+    names
+        .into_iter()
+        .filter_map(option_for_name)
+        .chain(status_options)
+        .collect()
 }
 
 /// Returns the outcome of a completed transaction, and its steps with the results of the reads
 /// filled in.
-fn transaction(
+fn canonical_transaction(
     invocation: &Operation,
     completion: &Operation,
-    write: &str,
+    write_name: &str,
     transcript: &Transcript,
-    answer_kind: ClassifyAnswer<'_>,
+    classify_answer: ClassifyAnswer<'_>,
 ) -> Option<(Kind, Vec<Value>)> {
-    let key = KeyField::of(invocation, transcript).or_else(|| KeyField::of(completion, transcript));
-    let (requested_steps, answered_steps) =
-        (steps(invocation, write, key), steps(completion, write, key));
-    let Some(requested_steps) = requested_steps else {
+    let key =
+        KeyField::find(invocation, transcript).or_else(|| KeyField::find(completion, transcript));
+    let (invocation_steps, completion_steps) = (
+        extract_steps(invocation, write_name, key),
+        extract_steps(completion, write_name, key),
+    );
+    let Some(invocation_steps) = invocation_steps else {
         // Some clients record the steps only in the completion.
-        return match (answered_steps, completion.kind) {
-            (Some(answered_steps), _) if invocation.value.is_nil() => {
-                Some((Kind::Ok, answered_steps))
+        return match (completion_steps, completion.kind) {
+            (Some(completion_steps), _) if invocation.value.is_nil() => {
+                Some((Kind::Ok, completion_steps))
             }
             (_, Kind::Fail) if invocation.value.is_nil() => Some((Kind::Fail, Vec::new())),
             _ => None,
         };
     };
     if completion.kind != Kind::Ok {
-        return Some((completion.kind, requested_steps));
+        return Some((completion.kind, invocation_steps));
     }
-    let is_read = |step: &Value| parts(step)[0].as_keyword() == Some("r");
-    let results: Vec<Value> = match (answered_steps, completion.value.as_seq()) {
+    let is_read = |step: &Value| step_parts(step)[0].as_keyword() == Some("r");
+    let results: Vec<Value> = match (completion_steps, completion.value.as_seq()) {
         // The response to a single write may be a status.
-        (Some(answered_steps), _)
-            if matches!(&requested_steps[..], [only] if !is_read(only))
-                && answered_steps != requested_steps =>
+        (Some(completion_steps), _)
+            if matches!(&invocation_steps[..], [only_step] if !is_read(only_step))
+                && completion_steps != invocation_steps =>
         {
-            let answer = answered_steps.first().map(|step| &parts(step)[2]);
+            let answer = completion_steps.first().map(|step| &step_parts(step)[2]);
             return Some((
-                answer.map_or(Some(Kind::Ok), |it| outcome(it, answer_kind))?,
-                requested_steps,
+                answer.map_or(Some(Kind::Ok), |answer| {
+                    write_outcome(answer, classify_answer)
+                })?,
+                invocation_steps,
             ));
         }
-        (Some(answered_steps), _) => {
-            let is_same_access = |(a, b): (&Value, &Value)| parts(a)[..2] == parts(b)[..2];
-            if answered_steps.len() != requested_steps.len()
-                || !answered_steps
+        (Some(completion_steps), _) => {
+            let is_same_access =
+                |(a, b): (&Value, &Value)| step_parts(a)[..2] == step_parts(b)[..2];
+            if completion_steps.len() != invocation_steps.len()
+                || !completion_steps
                     .iter()
-                    .zip(&requested_steps)
+                    .zip(&invocation_steps)
                     .all(is_same_access)
             {
                 return None;
             }
-            answered_steps
+            completion_steps
                 .iter()
-                .map(|step| parts(step)[2].clone())
+                .map(|step| step_parts(step)[2].clone())
                 .collect()
         }
-        (None, Some(results)) if results.len() == requested_steps.len() => results.to_vec(),
+        (None, Some(results)) if results.len() == invocation_steps.len() => results.to_vec(),
         // If the response is only a status, the values that were read are unknown.
         (None, _) => {
-            let has_reads = requested_steps.iter().any(is_read);
-            let is_understood =
-                completion.value.is_nil() || !has_reads || answer_kind(&completion.value).is_some();
-            let outcome = outcome(&completion.value, answer_kind).filter(|_| is_understood)?;
+            let has_reads = invocation_steps.iter().any(is_read);
+            let is_recognized = completion.value.is_nil()
+                || !has_reads
+                || classify_answer(&completion.value).is_some();
+            let outcome =
+                write_outcome(&completion.value, classify_answer).filter(|_| is_recognized)?;
             return Some((
                 outcome,
-                requested_steps
+                invocation_steps
                     .into_iter()
                     .filter(|step| !is_read(step))
                     .collect(),
             ));
         }
     };
-    let steps = requested_steps
-        .iter()
-        .zip(results)
-        .map(|(step, result)| match is_read(step) {
-            true => Value::vector([parts(step)[0].clone(), parts(step)[1].clone(), result]),
-            false => step.clone(),
-        });
+    let steps = invocation_steps.iter().zip(results).map(|(step, result)| {
+        if is_read(step) {
+            Value::vector([
+                step_parts(step)[0].clone(),
+                step_parts(step)[1].clone(),
+                result,
+            ])
+        } else {
+            step.clone()
+        }
+    });
     Some((Kind::Ok, steps.collect()))
 }
 
 /// Returns the outcome of a write with this response, or `None` if the response is an unknown word.
-fn outcome(answer: &Value, answer_kind: ClassifyAnswer<'_>) -> Option<Kind> {
+fn write_outcome(answer: &Value, classify_answer: ClassifyAnswer<'_>) -> Option<Kind> {
     let is_data = answer.as_name().is_none_or(|text| {
-        text.contains(|c: char| c.is_ascii_digit()) && mentions_outcome(text).is_none()
+        text.contains(|c: char| c.is_ascii_digit()) && mentioned_outcome(text).is_none()
     });
-    answer_kind(answer)
+    classify_answer(answer)
         .map(AnswerKind::outcome)
         .or(is_data.then_some(Kind::Ok))
 }
 
 /// Returns the function, key and value of a step in canonical form.
-fn parts(step: &Value) -> &[Value] {
+fn step_parts(step: &Value) -> &[Value] {
     step.as_seq().expect("a step is a vector")
 }
 
 /// Returns the steps in an operation's value. An operation such as a plain `read` is itself
 /// returned as a single step.
-fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Option<Vec<Value>> {
+fn extract_steps(
+    operation: &Operation,
+    write_name: &str,
+    key: Option<KeyField<'_>>,
+) -> Option<Vec<Value>> {
     let value = &operation.value;
-    let name = step_name(&operation.f, write);
+    let name = step_name(&operation.f, write_name);
     // An empty list is either a transaction without steps, or the result of a single read.
     let listed_steps = value
         .as_seq()
@@ -234,14 +264,15 @@ fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Optio
     let listed_steps: Option<Vec<Value>> = listed_steps.and_then(|steps| {
         steps
             .iter()
-            .map(|step| canonical_step(step, write))
+            .map(|step| canonical_step(step, write_name))
             .collect()
     });
     if let Some(listed_steps) = listed_steps {
         return Some(match key {
-            Some(key) if key.is_given => {
-                listed_steps.iter().map(|step| key.qualify(step)).collect()
-            }
+            Some(key) if key.is_declared => listed_steps
+                .iter()
+                .map(|step| key.qualify_step_key(step))
+                .collect(),
             _ => listed_steps,
         });
     }
@@ -258,7 +289,7 @@ fn steps(operation: &Operation, write: &str, key: Option<KeyField<'_>>) -> Optio
 }
 
 /// Converts a step to `[:r k v]` or `[:w k v]`. Returns `None` if the value is not a step.
-fn canonical_step(step: &Value, write: &str) -> Option<Value> {
+fn canonical_step(step: &Value, write_name: &str) -> Option<Value> {
     let field = |names| step.fields(names).next();
     let (function, key, value) = match step.as_seq() {
         Some([function, key, value]) => (function, key, Some(value)),
@@ -270,7 +301,7 @@ fn canonical_step(step: &Value, write: &str) -> Option<Value> {
             field("value v val result"),
         ),
     };
-    let name = Value::keyword(step_name(function.as_name()?, write)?);
+    let name = Value::keyword(step_name(function.as_name()?, write_name)?);
     Some(Value::vector([
         name,
         key.clone(),
@@ -278,11 +309,11 @@ fn canonical_step(step: &Value, write: &str) -> Option<Value> {
     ]))
 }
 
-pub(super) fn step_name<'a>(name: &str, write: &'a str) -> Option<&'a str> {
+pub(super) fn step_name<'a>(name: &str, write_name: &'a str) -> Option<&'a str> {
     match name.trim().trim_start_matches(':').to_lowercase().as_str() {
         "r" | "read" | "get" => Some("r"),
-        "append" if write == "append" => Some(write),
-        "w" | "write" | "put" | "set" if write == "w" => Some(write),
+        "append" if write_name == "append" => Some(write_name),
+        "w" | "write" | "put" | "set" if write_name == "w" => Some(write_name),
         _ => None,
     }
 }

@@ -4,31 +4,31 @@
 //! file as a whole is rarely ambiguous. If reads are invoked with `nil`, there is one object, and
 //! if they are invoked with `[1 nil]`, there are several.
 
-use super::objects::{Pair, Pairing};
+use super::objects::{OperationPair, PairedOperations};
 use super::operations::{Function, Role};
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells};
-use crate::external::reader::{Choice, Field, Transcript, option};
+use crate::external::reader::{CliOption, Field, Transcript, option};
 use crate::history::Kind;
 
 /// The conventions that all operations of a file follow.
 #[derive(Debug)]
-pub(super) struct Survey {
+pub(super) struct Conventions {
     pub keys: Keys,
     /// The field that holds the keys, if they are in a field.
     pub key_field: Field,
     /// Whether an increment returns the old or the new total, or `None` if it returns its argument.
-    pub returns_sums: Option<Sum>,
+    pub returned_total: Option<ReturnedTotal>,
     /// Statistics about the operations of each function.
     pub stats: Vec<FunctionStats>,
     /// Whether the file follows Jepsen's conventions: reads return numbers or `nil`, and updates
     /// echo their argument.
-    pub is_plain: bool,
+    pub is_jepsen_style: bool,
 }
 
 /// The counter value that an increment returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Sum {
+pub(super) enum ReturnedTotal {
     /// The total after the increment, like Redis's `INCR`.
     After,
     /// The total before the increment, like fetch-and-add.
@@ -37,7 +37,7 @@ pub(super) enum Sum {
 
 /// The shape of a value. The first two variants contain no payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Form {
+enum Shape {
     Nothing,
     /// `[key nil]` or `[key]`.
     OnlyKey,
@@ -51,23 +51,23 @@ enum Form {
 }
 
 /// The number of values of each shape.
-type Forms = [usize; 6];
+type ShapeCounts = [usize; 6];
 
 /// The shapes that a key-value pair can have.
-const KEYED: [Form; 3] = [Form::Pair, Form::Nested, Form::Triple];
+const KEYED_SHAPES: [Shape; 3] = [Shape::Pair, Shape::Nested, Shape::Triple];
 
-impl Form {
-    fn of(value: Cell, cells: &Cells) -> Form {
+impl Shape {
+    fn classify(value: Cell, cells: &Cells) -> Shape {
         match cells.as_seq(value) {
-            _ if value.is_nothing() => Form::Nothing,
-            Some([_]) => Form::OnlyKey,
-            Some([_, second]) if second.is_nothing() => Form::OnlyKey,
+            _ if value.is_nothing() => Shape::Nothing,
+            Some([_]) => Shape::OnlyKey,
+            Some([_, second]) if second.is_nothing() => Shape::OnlyKey,
             Some([_, second]) if cells.as_seq(*second).is_some_and(|inner| inner.len() == 2) => {
-                Form::Nested
+                Shape::Nested
             }
-            Some([_, _]) => Form::Pair,
-            Some([_, _, _]) => Form::Triple,
-            _ => Form::Other,
+            Some([_, _]) => Shape::Pair,
+            Some([_, _, _]) => Shape::Triple,
+            _ => Shape::Other,
         }
     }
 }
@@ -75,149 +75,156 @@ impl Form {
 /// The shapes of the arguments and responses of one function.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FunctionStats {
-    arguments: Forms,
-    answers: Forms,
+    arguments: ShapeCounts,
+    answers: ShapeCounts,
     /// The number of operations whose entry has a single value for both argument and response.
     single_entry_count: usize,
 }
 
 impl FunctionStats {
     /// Returns whether the arguments are recorded only in completions.
-    pub fn is_recorded_late(&self) -> bool {
+    pub fn is_argument_in_completion(&self) -> bool {
         let [_, _, arguments @ ..] = self.arguments;
         let [_, answers @ ..] = self.answers;
         arguments.iter().sum::<usize>() == 0 && answers.iter().sum::<usize>() > 0
     }
 }
 
-impl Survey {
+impl Conventions {
     /// Infers the conventions from all operations of a file, and appends any assumptions to
     /// `notes`. `keys` is the location of the keys, if already known.
-    pub fn of(
+    pub fn infer(
         transcript: &Transcript,
-        pairing: &Pairing,
+        paired_operations: &PairedOperations,
         keys: Option<Keys>,
         options: &Options<'_>,
         notes: &mut Vec<String>,
-    ) -> Survey {
-        let (cells, functions) = (&transcript.cells, pairing.functions);
+    ) -> Conventions {
+        let (cells, functions) = (&transcript.cells, paired_operations.functions);
         let mut stats = vec![FunctionStats::default(); functions.len()];
-        let mut is_plain = !functions.iter().any(Function::is_removal);
+        let mut is_jepsen_style = !functions.iter().any(Function::is_removal);
         let is_number = |cell: &Cell| cell.is_nothing() || cell.as_int().is_some();
-        for pair in pairing.pairs(transcript) {
+        for pair in paired_operations.pairs(transcript) {
             let stats = &mut stats[pair.function];
-            let is_answer = pair.is_answer(transcript);
-            stats.single_entry_count += usize::from(is_answer);
-            let argument = if is_answer {
+            let is_value_a_response = pair.is_value_a_response(transcript);
+            stats.single_entry_count += usize::from(is_value_a_response);
+            let argument = if is_value_a_response {
                 Cell::NIL
             } else {
                 pair.invocation.value
             };
-            stats.arguments[Form::of(argument, cells) as usize] += 1;
+            stats.arguments[Shape::classify(argument, cells) as usize] += 1;
             if pair.completion.kind != Some(Kind::Ok) {
                 continue;
             }
             let answer = pair.completion.value;
-            stats.answers[Form::of(answer, cells) as usize] += 1;
-            is_plain &= match (pair.role, cells.as_seq(answer)) {
+            stats.answers[Shape::classify(answer, cells) as usize] += 1;
+            is_jepsen_style &= match (pair.role, cells.as_seq(answer)) {
                 (Role::Query, Some(parts)) => parts.last().is_none_or(is_number),
                 (Role::Query, None) => is_number(&answer),
                 _ => cells.are_equal(answer, argument),
             };
         }
         let has_field = |field| {
-            let mut pairs = pairing.pairs(transcript);
-            transcript.has(&[field]) && pairs.any(|pair| !pair.field(field, transcript).is_absent())
+            let mut pairs = paired_operations.pairs(transcript);
+            transcript.has_any_field(&[field])
+                && pairs.any(|pair| !pair.field_value(field, transcript).is_absent())
         };
         let (keys, key_field) = match keys {
             _ if has_field(Field::Key) => (keys.unwrap_or(Keys::Field), Field::Key),
             Some(keys) => (keys, Field::Label),
-            None => match keys_in_values(functions, &stats, notes) {
-                Keys::None if are_labels_keys(transcript, pairing, notes) => {
+            None => match infer_keys_in_values(functions, &stats, notes) {
+                Keys::None if are_labels_keys(transcript, paired_operations, notes) => {
                     (Keys::Field, Field::Label)
                 }
                 keys => (keys, Field::Label),
             },
         };
-        Survey {
+        Conventions {
             keys,
             key_field,
-            returns_sums: returned_sum(transcript, pairing, options, notes),
+            returned_total: infer_returned_total(transcript, paired_operations, options, notes),
             stats,
-            is_plain,
+            is_jepsen_style,
         }
     }
 
     /// Returns the command-line flags that reproduce the inferred conventions.
     /// `has_nonstandard_keys` is true if the file does not record keys the way Jepsen does.
-    pub fn choices(
+    pub fn cli_options(
         &self,
         transcript: &Transcript,
-        pairing: &Pairing,
+        paired_operations: &PairedOperations,
         options: &Options<'_>,
-        is_unusual: bool,
-    ) -> Vec<Choice> {
+        has_nonstandard_keys: bool,
+    ) -> Vec<CliOption> {
         let location = match self.keys {
             Keys::Field => "field",
             Keys::Value => "value",
             Keys::None => "none",
         };
         let keys = format!("--keys {location}");
-        let mut choices = vec![if is_unusual && options.keys.is_none() {
-            Choice::inferred(keys)
+        let mut cli_options = vec![if has_nonstandard_keys && options.keys.is_none() {
+            CliOption::inferred(keys)
         } else {
-            Choice::standard(keys)
+            CliOption::not_inferred(keys)
         }];
         // Omit `--keys none` if it is only the default, because passing it would stop an unrecognized field from being
         // considered as the key.
-        choices.retain(|_| self.keys != Keys::None || is_unusual || options.keys.is_some());
-        let first = pairing.pairs(transcript).next();
-        let label = first.and_then(|first| transcript.name_of(first.invocation, Field::Label));
+        cli_options
+            .retain(|_| self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some());
+        let first = paired_operations.pairs(transcript).next();
+        let label =
+            first.and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
         if let Some(label) =
             label.filter(|_| (self.keys, self.key_field) == (Keys::Field, Field::Label))
         {
-            choices.push(Choice::inferred(option("field", "key", label)));
+            cli_options.push(CliOption::inferred(option("field", "key", label)));
         }
-        if pairing
+        if paired_operations
             .functions
             .iter()
-            .any(|it| it.role == Role::Increment)
+            .any(|function| function.role == Role::Increment)
         {
-            let is_sum = self.returns_sums.is_some();
-            let returned = format!(
+            let returns_total = self.returned_total.is_some();
+            let increments_option = format!(
                 "--increments-return {}",
-                if is_sum { "sum" } else { "argument" }
+                if returns_total { "sum" } else { "argument" }
             );
-            let is_inferred = is_sum && options.increments_return_sums.is_none();
-            choices.push(if is_inferred {
-                Choice::inferred(returned)
+            let is_inferred = returns_total && options.increments_return_sums.is_none();
+            cli_options.push(if is_inferred {
+                CliOption::inferred(increments_option)
             } else {
-                Choice::standard(returned)
+                CliOption::not_inferred(increments_option)
             });
         }
-        choices
+        cli_options
     }
 
     /// If operations have both a user-declared key field and a key inside their value, returns the field's contents.
-    pub fn outer_key(&self, pair: &Pair<'_>, transcript: &Transcript) -> Option<Cell> {
+    pub fn outer_key(&self, pair: &OperationPair<'_>, transcript: &Transcript) -> Option<Cell> {
         if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
             return None;
         }
-        let is_given = transcript
+        let is_declared = transcript
             .dialect
-            .is_given_key(transcript.name_of(pair.invocation, Field::Key)?);
-        is_given.then(|| pair.field(Field::Key, transcript))
+            .is_declared_key(transcript.field_name_for(pair.invocation, Field::Key)?);
+        is_declared.then(|| pair.field_value(Field::Key, transcript))
     }
 }
 
 /// Returns whether every operation has a field such as `name` or `topic`, and that field has at
 /// least two distinct values.
-fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<String>) -> bool {
-    let pairs = || pairing.pairs(transcript);
-    let labels = || pairs().map(|pair| pair.field(Field::Label, transcript));
+fn are_labels_keys(
+    transcript: &Transcript,
+    paired_operations: &PairedOperations,
+    notes: &mut Vec<String>,
+) -> bool {
+    let pairs = || paired_operations.pairs(transcript);
+    let labels = || pairs().map(|pair| pair.field_value(Field::Label, transcript));
     let name = pairs()
         .next()
-        .and_then(|first| transcript.name_of(first.invocation, Field::Label));
+        .and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
     let Some(name) =
         name.filter(|_| !labels().any(Cell::is_nothing) && !labels().is_sorted_by(|a, b| a == b))
     else {
@@ -231,41 +238,45 @@ fn are_labels_keys(transcript: &Transcript, pairing: &Pairing, notes: &mut Vec<S
 }
 
 /// Infers whether the values of operations begin with a key.
-fn keys_in_values(
+fn infer_keys_in_values(
     functions: &[Function],
     stats: &[FunctionStats],
     notes: &mut Vec<String>,
 ) -> Keys {
-    let count = |roles: &[Role], forms_of: fn(&FunctionStats) -> &Forms, forms: &[Form]| -> usize {
+    let count = |roles: &[Role],
+                 counts_of: fn(&FunctionStats) -> &ShapeCounts,
+                 shapes: &[Shape]|
+     -> usize {
         let stats = functions.iter().zip(stats);
         let stats = stats.filter(|(function, _)| roles.contains(&function.role));
-        let counts =
-            stats.flat_map(|(_, stats)| forms.iter().map(|form| forms_of(stats)[*form as usize]));
+        let counts = stats
+            .flat_map(|(_, stats)| shapes.iter().map(|shape| counts_of(stats)[*shape as usize]));
         counts.sum()
     };
-    let arguments = |role, forms: &[Form]| count(&[role], |stats| &stats.arguments, forms);
-    let updates = [Role::Update, Role::Cas, Role::Increment];
-    let updates = |forms: &[Form]| count(&updates, |stats| &stats.arguments, forms);
-    let unkeyed = [Form::Nothing, Form::OnlyKey, Form::Other];
-    let updates_have_keys = updates(&KEYED) > 0 && updates(&unkeyed) == 0;
+    let count_arguments = |role, shapes: &[Shape]| count(&[role], |stats| &stats.arguments, shapes);
+    let update_roles = [Role::Update, Role::Cas, Role::Increment];
+    let count_updates = |shapes: &[Shape]| count(&update_roles, |stats| &stats.arguments, shapes);
+    let unkeyed_shapes = [Shape::Nothing, Shape::OnlyKey, Shape::Other];
+    let updates_have_keys = count_updates(&KEYED_SHAPES) > 0 && count_updates(&unkeyed_shapes) == 0;
 
     // A query is invoked with either a key or nothing.
-    let queries_without_argument = arguments(Role::Query, &[Form::Nothing]);
-    if arguments(Role::Query, &[Form::OnlyKey]) > 0
+    let queries_without_argument = count_arguments(Role::Query, &[Shape::Nothing]);
+    if count_arguments(Role::Query, &[Shape::OnlyKey]) > 0
         || (queries_without_argument == 0
-            && arguments(Role::Query, &[Form::Pair, Form::Nested]) > 0)
+            && count_arguments(Role::Query, &[Shape::Pair, Shape::Nested]) > 0)
         || (queries_without_argument == 0
-            && arguments(Role::Cas, &[Form::Nested, Form::Triple]) > 0)
-        || (updates_have_keys && arguments(Role::Query, &[Form::Other]) > 0)
+            && count_arguments(Role::Cas, &[Shape::Nested, Shape::Triple]) > 0)
+        || (updates_have_keys && count_arguments(Role::Query, &[Shape::Other]) > 0)
     {
         return Keys::Value;
     }
     if queries_without_argument > 0 {
-        let answers = |forms: &[Form]| count(&[Role::Query], |stats| &stats.answers, forms);
-        let has_others = answers(&[Form::Triple, Form::Other]) > 0;
+        let count_answers =
+            |shapes: &[Shape]| count(&[Role::Query], |stats| &stats.answers, shapes);
+        let has_other_shapes = count_answers(&[Shape::Triple, Shape::Other]) > 0;
         if !updates_have_keys
-            || has_others
-            || answers(&[Form::OnlyKey, Form::Pair, Form::Nested]) == 0
+            || has_other_shapes
+            || count_answers(&[Shape::OnlyKey, Shape::Pair, Shape::Nested]) == 0
         {
             return Keys::None;
         }
@@ -290,12 +301,12 @@ fn keys_in_values(
             Keys::None
         };
     }
-    if arguments(Role::Cas, &[Form::Pair]) > 0 {
+    if count_arguments(Role::Cas, &[Shape::Pair]) > 0 {
         return Keys::None;
     }
-    let locks_with_key = arguments(Role::Lock, &[Form::OnlyKey]);
-    if arguments(Role::Lock, &[Form::Other]) > 0
-        && locks_with_key + arguments(Role::Lock, &[Form::Nothing]) == 0
+    let locks_with_key = count_arguments(Role::Lock, &[Shape::OnlyKey]);
+    if count_arguments(Role::Lock, &[Shape::Other]) > 0
+        && locks_with_key + count_arguments(Role::Lock, &[Shape::Nothing]) == 0
     {
         notes.push(
             "the values of locks were read as their names; if there is one lock, use --keys none"
@@ -303,50 +314,54 @@ fn keys_in_values(
         );
         return Keys::Value;
     }
-    match locks_with_key > 0 || updates_have_keys {
-        true => Keys::Value,
-        false => Keys::None,
+    if locks_with_key > 0 || updates_have_keys {
+        Keys::Value
+    } else {
+        Keys::None
     }
 }
 
-const ASSUMED_SUMS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only \
+const ASSUMED_TOTALS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only \
                                  acknowledge it, use --increments-return argument";
 
 /// Infers whether an increment returns the counter's old total, its new total, or neither.
-fn returned_sum(
+fn infer_returned_total(
     transcript: &Transcript,
-    pairing: &Pairing,
+    paired_operations: &PairedOperations,
     options: &Options<'_>,
     notes: &mut Vec<String>,
-) -> Option<Sum> {
-    let (functions, pairs) = (pairing.functions, pairing.pairs(transcript));
+) -> Option<ReturnedTotal> {
+    let (functions, pairs) = (
+        paired_operations.functions,
+        paired_operations.pairs(transcript),
+    );
     if !functions
         .iter()
         .any(|function| function.role == Role::Increment)
     {
         return None;
     }
-    let number = |value: Cell| match transcript.cells.as_seq(value) {
+    let as_number = |value: Cell| match transcript.cells.as_seq(value) {
         Some([_, last]) => transcript.cells.as_integer(*last),
         _ => transcript.cells.as_integer(value),
     };
     // The number of increments with a numeric response.
     let mut answer_count = 0;
     // Whether any response differs from its argument, and whether any is less than the amount added.
-    let (mut has_distinct_answer, mut has_answer_below_delta) = (false, false);
+    let (mut has_non_echo_answer, mut has_answer_below_delta) = (false, false);
     // If anything is subtracted, the total may drop below its initial value.
     let has_subtractions = pairs.clone().any(|pair| {
         let function = &functions[pair.function];
-        let is_negative = number(pair.invocation.value).is_some_and(i64::is_negative);
+        let is_negative = as_number(pair.invocation.value).is_some_and(i64::is_negative);
         function.role == Role::Increment && is_negative != (function.name == "subtract")
     });
     // Whether the function has a name such as `incr`, which usually returns the total.
     let mut has_incr_like_name = false;
-    let (mut least_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
+    let (mut smallest_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
     for pair in pairs.filter(|pair| pair.completion.kind == Some(Kind::Ok)) {
         let (answer, function) = (pair.completion.value, &functions[pair.function]);
-        let Some(sum) = number(answer) else {
+        let Some(sum) = as_number(answer) else {
             continue;
         };
         if function.role == Role::Query {
@@ -355,47 +370,54 @@ fn returned_sum(
         if function.role != Role::Increment || pair.completion.has_single_value {
             continue;
         }
-        let argument = number(pair.invocation.value);
+        let argument = as_number(pair.invocation.value);
         let is_subtraction = function.name == "subtract";
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
-        let spelling = transcript.cells.interned(pair.invocation.function);
+        let recorded_name = transcript.cells.interned(pair.invocation.function);
         answer_count += 1;
-        has_distinct_answer |=
-            argument != Some(sum) || !transcript.field(pair.completion, Field::Answer).is_absent();
+        has_non_echo_answer |= argument != Some(sum)
+            || !transcript
+                .field_value(pair.completion, Field::Answer)
+                .is_absent();
         has_answer_below_delta |= delta > 0 && sum < initial.saturating_add(delta);
-        has_incr_like_name |= !spelling.eq_ignore_ascii_case(function.name);
-        (least_answer, largest_answer) = (least_answer.min(sum), largest_answer.max(sum));
+        has_incr_like_name |= !recorded_name.eq_ignore_ascii_case(function.name);
+        (smallest_answer, largest_answer) = (smallest_answer.min(sum), largest_answer.max(sum));
     }
-    let sum = match has_answer_below_delta && !has_subtractions {
-        true => Sum::Before,
-        false => Sum::After,
+    let sum = if has_answer_below_delta && !has_subtractions {
+        ReturnedTotal::Before
+    } else {
+        ReturnedTotal::After
     };
-    let is_sum = match options.increments_return_sums {
-        Some(is_sum) => is_sum,
+    let returns_total = match options.increments_return_sums {
+        Some(returns_total) => returns_total,
         // A constant response is an acknowledgment, provided that reads show the counter changing.
-        None if has_distinct_answer
+        None if has_non_echo_answer
             && answer_count > 2
-            && least_answer == largest_answer
+            && smallest_answer == largest_answer
             && largest_read > 1
             && largest_read != largest_answer =>
         {
             notes.push(format!(
-                "all increments were answered with {least_answer}, which was read as an acknowledgement; if it is the \
+                "all increments were answered with {smallest_answer}, which was read as an acknowledgement; if it is the \
                  sum, use --increments-return sum"
             ));
             false
         }
-        None if has_distinct_answer => {
-            notes.extend((least_answer == largest_answer).then(|| ASSUMED_SUMS_NOTE.to_owned()));
+        None if has_non_echo_answer => {
+            notes.extend(
+                (smallest_answer == largest_answer).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
+            );
             true
         }
         // Jepsen's clients echo the argument. If some read returns more than every increment did,
         // the increments' responses must be such echoes.
         None => {
-            let is_sum = has_incr_like_name && largest_read <= largest_answer;
-            notes.extend((is_sum && answer_count > 1).then(|| ASSUMED_SUMS_NOTE.to_owned()));
-            is_sum
+            let returns_total = has_incr_like_name && largest_read <= largest_answer;
+            notes.extend(
+                (returns_total && answer_count > 1).then(|| ASSUMED_TOTALS_NOTE.to_owned()),
+            );
+            returns_total
         }
     };
-    (is_sum && answer_count > 0).then_some(sum)
+    (returns_total && answer_count > 0).then_some(sum)
 }

@@ -14,11 +14,11 @@ use crate::history::{History, Kind};
 
 /// The default consistency model, under which the database must behave like a single node that
 /// executes one transaction at a time.
-const DEFAULT: &str = "strict-serializable";
+const DEFAULT_CONSISTENCY_MODEL: &str = "strict-serializable";
 
 /// The number of search steps per history entry before Elle's method runs. A valid history from a
 /// real database needs fewer steps, so Elle's method is skipped for it.
-const QUICK_STEPS: usize = 200;
+const INITIAL_STEPS_PER_ENTRY: usize = 200;
 
 /// The number of additional steps before the search gives up. They take about a second, and at most
 /// 200 MB.
@@ -35,7 +35,7 @@ pub(super) fn rw_register(history: &History, options: &Options<'_>) -> Box<dyn A
     check(history, DataType::Register, options)
 }
 
-fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn Analysis> {
+fn check(history: &History, data_type: DataType, options: &Options<'_>) -> Box<dyn Analysis> {
     if !history.clients().any(|entry| entry.kind == Kind::Ok) {
         return Box::new(CheckResult::unknown(
             "no transaction succeeded, so nothing was tested",
@@ -43,26 +43,29 @@ fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn An
     }
     let mut names: Vec<&str> = options.consistency.iter().map(String::as_str).collect();
     if names.is_empty() {
-        names.push(DEFAULT);
+        names.push(DEFAULT_CONSISTENCY_MODEL);
     }
     let mut checker = Checker {
         history,
-        data,
+        data_type,
         initial: &options.initial,
-        levels: names.iter().filter_map(|name| Level::named(name)).collect(),
-        cycles: None,
+        levels: names
+            .iter()
+            .filter_map(|name| Level::from_name(name))
+            .collect(),
+        elle_analysis: None,
     };
-    let mut unknown = names
+    let mut unknown_reason = names
         .iter()
-        .find(|name| Level::named(name).is_none())
+        .find(|name| Level::from_name(name).is_none())
         .map(|name| format!("--consistency {name} is not defined for transactions"));
     let mut is_proven = true;
     for level in checker.levels.clone() {
-        let on_search = options.on_search.filter(|_| unknown.is_none());
+        let on_search = options.on_search.filter(|_| unknown_reason.is_none());
         match checker.decide(level, on_search) {
             Ok(Decision::Holds) => {}
             Ok(Decision::OutOfSteps) => is_proven = false,
-            Ok(Decision::Unknown(reason)) => unknown = unknown.or(Some(reason)),
+            Ok(Decision::Unknown(reason)) => unknown_reason = unknown_reason.or(Some(reason)),
             Ok(Decision::Violated(finding)) => {
                 return Box::new(CheckResult::invalid(
                     &finding.anomaly,
@@ -73,23 +76,23 @@ fn check(history: &History, data: DataType, options: &Options<'_>) -> Box<dyn An
             Err(anomalies) => return anomalies,
         }
     }
-    match unknown {
+    match unknown_reason {
         Some(reason) => Box::new(CheckResult::unknown(reason)),
-        None if is_proven => Box::new(Valid(data)),
+        None if is_proven => Box::new(ValidAnalysis(data_type)),
         None => Box::new(WithRemarks(
             vec![NOT_RULED_OUT.to_owned()],
-            Box::new(Valid(data)),
+            Box::new(ValidAnalysis(data_type)),
         )),
     }
 }
 
 struct Checker<'a> {
     history: &'a History,
-    data: DataType,
+    data_type: DataType,
     initial: &'a Value,
     levels: Vec<Level>,
     /// The result of Elle's method for all levels, once it has run.
-    cycles: Option<TxnAnalysis>,
+    elle_analysis: Option<TxnAnalysis>,
 }
 
 impl Checker<'_> {
@@ -99,16 +102,18 @@ impl Checker<'_> {
         level: Level,
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
-        let quick_steps = QUICK_STEPS * self.history.len();
+        let initial_step_budget = INITIAL_STEPS_PER_ENTRY * self.history.len();
         // A stronger model can be cheaper to check, and implies the requested one. Try it only for
         // registers. Lists reveal the order of their writes, so their search is already fast.
-        let easier_stronger_level = level
-            .easier_stronger_level()
-            .filter(|_| self.data == DataType::Register);
-        if easier_stronger_level.is_some_and(|stronger| self.is_proven(stronger, quick_steps)) {
+        let cheaper_stronger_level = level
+            .cheaper_stronger_level()
+            .filter(|_| self.data_type == DataType::Register);
+        if cheaper_stronger_level.is_some_and(|stronger_level| {
+            self.holds_within_budget(stronger_level, initial_step_budget)
+        }) {
             return Ok(Decision::Holds);
         }
-        let mut search = match Search::new(self.history, self.data, level, self.initial) {
+        let mut search = match Search::new(self.history, self.data_type, level, self.initial) {
             Ok(search) => search,
             Err(Decision::Violated(finding)) => {
                 self.require_no_anomaly()?;
@@ -116,7 +121,7 @@ impl Checker<'_> {
             }
             Err(decision) => return Ok(decision),
         };
-        let decision = search.run(quick_steps);
+        let decision = search.run(initial_step_budget);
         if search.has_unique_writes()
             && matches!(decision, Decision::Violated(_) | Decision::OutOfSteps)
         {
@@ -128,38 +133,38 @@ impl Checker<'_> {
         if let Some(on_search) = on_search.filter(|_| search.has_unique_writes()) {
             on_search();
         }
-        Ok(search.run(quick_steps + EXTRA_STEPS))
+        Ok(search.run(initial_step_budget + EXTRA_STEPS))
     }
 
-    fn is_proven(&self, level: Level, steps: usize) -> bool {
-        Search::new(self.history, self.data, level, self.initial)
-            .is_ok_and(|mut search| matches!(search.run(steps), Decision::Holds))
+    fn holds_within_budget(&self, level: Level, step_budget: usize) -> bool {
+        Search::new(self.history, self.data_type, level, self.initial)
+            .is_ok_and(|mut search| matches!(search.run(step_budget), Decision::Holds))
     }
 
     fn require_no_anomaly(&mut self) -> Result<(), Box<TxnAnalysis>> {
-        let cycles = self.cycles.take().unwrap_or_else(|| {
+        let elle_analysis = self.elle_analysis.take().unwrap_or_else(|| {
             let levels = self.levels.iter();
             let names: Vec<String> = levels
                 .map(|level| level.implied_elle_model.to_owned())
                 .collect();
-            match self.data {
+            match self.data_type {
                 DataType::List => txn::list_append::check(self.history, &names),
                 DataType::Register => txn::rw_register::check_in_real_time(self.history, &names),
             }
         });
-        if cycles.proves_anomaly() {
-            return Err(Box::new(cycles));
+        if elle_analysis.proves_anomaly() {
+            return Err(Box::new(elle_analysis));
         }
-        self.cycles = Some(cycles);
+        self.elle_analysis = Some(elle_analysis);
         Ok(())
     }
 }
 
 /// The analysis of a valid history, in the same format as Maelstrom's results.
 #[derive(Debug)]
-struct Valid(DataType);
+struct ValidAnalysis(DataType);
 
-impl Analysis for Valid {
+impl Analysis for ValidAnalysis {
     fn verdict(&self) -> Verdict {
         Verdict::Valid
     }

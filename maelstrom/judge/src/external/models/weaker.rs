@@ -14,7 +14,7 @@ use super::keyed::check_each_object;
 use super::objects::Objects;
 use super::operations::Role;
 use super::reorder::Order;
-use super::{CheckObject, CheckTogether, NamedModel, Options, Settings, transactions};
+use super::{MultiObjectChecker, NamedModel, ObjectChecker, Options, Settings, transactions};
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 use crate::external::exact::Level;
@@ -31,12 +31,12 @@ const ORDER_INDEPENDENT_ANOMALIES: [&str; 3] = [
 pub(super) struct WeakerModelCheck<'a> {
     pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
-    pub checker: CheckObject,
-    pub search: CheckTogether,
+    pub checker: ObjectChecker,
+    pub search: MultiObjectChecker,
     pub options: &'a Options<'a>,
     pub lacks_invocations: bool,
     /// The result of the check for linearizability, once it has run.
-    pub linearizable: OnceCell<Box<dyn Analysis>>,
+    pub linearizability_result: OnceCell<Box<dyn Analysis>>,
 }
 
 impl WeakerModelCheck<'_> {
@@ -44,15 +44,15 @@ impl WeakerModelCheck<'_> {
     pub fn check(self) -> Box<dyn Analysis> {
         let names = self.options.consistency.iter();
         names
-            .filter_map(|name| self.check_one(name))
+            .filter_map(|name| self.check_consistency_model(name))
             .max_by_key(|analysis| (analysis.verdict(), analysis.remarks().len()))
-            .or_else(|| self.linearizable.into_inner())
+            .or_else(|| self.linearizability_result.into_inner())
             .expect("some model was checked")
     }
 
     /// Checks one consistency model. Returns `None` if the objects are linearizable, which implies
     /// that the model holds.
-    fn check_one(&self, name: &str) -> Option<Box<dyn Analysis>> {
+    fn check_consistency_model(&self, name: &str) -> Option<Box<dyn Analysis>> {
         if is_eventual(self.model, name) {
             let settings = Settings {
                 is_eventual: true,
@@ -76,10 +76,11 @@ impl WeakerModelCheck<'_> {
                 "--consistency needs the invocations of these operations, and the history has completions only",
             )));
         }
-        (self.linearizable().verdict() != Verdict::Valid).then(|| self.search_for(name))
+        (self.check_linearizability().verdict() != Verdict::Valid)
+            .then(|| self.check_nonlinearizable_objects(name))
     }
 
-    fn linearizable(&self) -> &dyn Analysis {
+    fn check_linearizability(&self) -> &dyn Analysis {
         let check = || {
             check_each_object(
                 self.objects,
@@ -88,16 +89,23 @@ impl WeakerModelCheck<'_> {
                 None,
             )
         };
-        &**self.linearizable.get_or_init(check)
+        &**self.linearizability_result.get_or_init(check)
     }
 
     /// Checks one consistency model for objects that were not found to be linearizable.
-    fn search_for(&self, name: &str) -> Box<dyn Analysis> {
-        let Some(level) = Level::named(name).filter(|_| self.objects.without_key.is_none()) else {
-            return self.undecided(name, "this model has no checker for it");
+    fn check_nonlinearizable_objects(&self, name: &str) -> Box<dyn Analysis> {
+        let Some(level) =
+            Level::from_name(name).filter(|_| self.objects.first_keyless_operation.is_none())
+        else {
+            return self.undecided_result(name, "this model has no checker for it");
         };
         let mut reason = "it is defined only for registers and transactions".to_owned();
-        if self.objects.functions.iter().any(|it| it.role == Role::Cas) {
+        if self
+            .objects
+            .functions
+            .iter()
+            .any(|function| function.role == Role::Cas)
+        {
             let options = Options {
                 consistency: vec![name.to_owned()],
                 on_search: (self.options.on_search).filter(|_| self.options.consistency.len() == 1),
@@ -111,13 +119,14 @@ impl WeakerModelCheck<'_> {
                     }
                     reason = analysis.explanation().unwrap_or_default();
                 }
-                Err(obstacle) => reason = obstacle.to_owned(),
+                Err(message) => reason = message.to_owned(),
             }
         }
-        if level.has_real_time() || self.linearizable().verdict() != Verdict::Invalid {
-            return self.undecided(name, &reason);
+        if level.respects_real_time() || self.check_linearizability().verdict() != Verdict::Invalid
+        {
+            return self.undecided_result(name, &reason);
         }
-        let result = self.reordered(if level.has_sessions() {
+        let result = self.search_without_real_time(if level.respects_session_order() {
             Order::Sessions
         } else {
             Order::Any
@@ -125,12 +134,12 @@ impl WeakerModelCheck<'_> {
         if level.is_serial() || result.verdict == Verdict::Valid {
             Box::new(result)
         } else {
-            self.undecided(name, &reason)
+            self.undecided_result(name, &reason)
         }
     }
 
-    fn reordered(&self, order: Order) -> CheckResult {
-        let mut findings = self.linearizable().findings();
+    fn search_without_real_time(&self, order: Order) -> CheckResult {
+        let mut findings = self.check_linearizability().findings();
         findings.retain(|finding| ORDER_INDEPENDENT_ANOMALIES.contains(&&*finding.anomaly));
         if findings.is_empty() {
             return (self.search)(self.objects, &Settings::new(self.options), order);
@@ -142,28 +151,33 @@ impl WeakerModelCheck<'_> {
         }
     }
 
-    fn undecided(&self, name: &str, reason: &str) -> Box<dyn Analysis> {
-        Box::new(CheckResult::unknown(match self.linearizable().verdict() {
-            Verdict::Invalid => format!(
-                "the history is not linearizable, and --consistency {name} could not be decided: {reason}"
-            ),
-            _ => self.linearizable().explanation().unwrap_or_default(),
-        }))
+    fn undecided_result(&self, name: &str, reason: &str) -> Box<dyn Analysis> {
+        Box::new(CheckResult::unknown(
+            match self.check_linearizability().verdict() {
+                Verdict::Invalid => format!(
+                    "the history is not linearizable, and --consistency {name} could not be decided: {reason}"
+                ),
+                _ => self
+                    .check_linearizability()
+                    .explanation()
+                    .unwrap_or_default(),
+            },
+        ))
     }
 }
 
 /// Returns the operations on registers as transactions of one step each, or two for a compare-and-set.
 fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<History, &'static str> {
     let transcript = &objects.transcript;
-    let is_nil_a_value = options.strict_nil || objects.marks_not_found;
+    let is_nil_a_value = options.strict_nil || objects.has_explicit_not_found;
     let mut entries = Vec::new();
-    for object in (0..objects.len()).map(|number| objects.get(number)) {
+    for object in (0..objects.len()).map(|index| objects.get(index)) {
         let key = object.key().unwrap_or_else(|| Value::keyword("register"));
         let step =
             |f, value: &Value| Value::vector([Value::keyword(f), key.clone(), value.clone()]);
         for call in object.calls {
             let [argument, result] =
-                [call.argument, call.result].map(|it| transcript.cells.value(it));
+                [call.argument, call.result].map(|cell| transcript.cells.value(cell));
             let steps = match object.role(call) {
                 Role::Query if result.is_nil() && !is_nil_a_value => Vec::new(),
                 Role::Query => vec![step("r", &result)],

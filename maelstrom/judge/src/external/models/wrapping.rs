@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 
 use foldhash::HashMap;
 
-use super::objects::{Pair, Pairing};
+use super::objects::{OperationPair, PairedOperations};
 use super::operations::Role;
 use super::{Keys, Options};
 use crate::edn::{Cell, Cells, Value};
-use crate::external::reader::{Choice, Field, Transcript, option};
+use crate::external::reader::{CliOption, Field, Transcript, option};
 
 /// The fields that a map of arguments may have.
 const ARGUMENT_FIELDS: [Field; 5] = [
@@ -31,7 +31,7 @@ enum Wrapping {
     /// `{"value": 5}`, perhaps with a key.
     Fields,
     /// `{"x": 5}`.
-    Entry,
+    SingleEntryMap,
 }
 
 /// Unwraps the arguments in place. Returns the resulting location of the keys, if the wrapping
@@ -41,21 +41,22 @@ enum Wrapping {
 ///
 /// Returns a message for the user if the arguments have an unrecognized field that may hold the
 /// keys.
-pub(super) fn unwrap(
+pub(super) fn unwrap_arguments(
     transcript: &mut Cow<'_, Transcript>,
-    pairing: &Pairing,
+    paired_operations: &PairedOperations,
     options: &Options<'_>,
     notes: &mut Vec<String>,
-    choices: &mut Vec<Choice>,
+    cli_options: &mut Vec<CliOption>,
 ) -> Result<Option<Keys>, String> {
-    let Some((wrapping, has_keys)) = find(transcript, pairing, options, notes) else {
+    let Some((wrapping, has_keys)) = detect_wrapping(transcript, paired_operations, options, notes)
+    else {
         return Ok(None);
     };
     let lacks_keys =
-        !has_keys && !transcript.has(&[Field::Key]) && options.keys != Some(Keys::None);
+        !has_keys && !transcript.has_any_field(&[Field::Key]) && options.keys != Some(Keys::None);
     if wrapping == Wrapping::Fields
         && lacks_keys
-        && let Some(name) = possible_key(transcript, pairing)
+        && let Some(name) = find_possible_key_field(transcript, paired_operations)
     {
         return Err(format!(
             "if the field {name:?} of the arguments is a key, use {}. If not, use {}",
@@ -63,7 +64,7 @@ pub(super) fn unwrap(
             option("field", "ignore", name)
         ));
     }
-    let positions = pairing
+    let positions = paired_operations
         .pairs(transcript)
         .map(|pair| (pair.positions, pair.role));
     let positions: Vec<([u32; 2], Role)> = positions.collect();
@@ -80,9 +81,13 @@ pub(super) fn unwrap(
                 let inner = unwrapped_cells.entry(cell).or_insert_with(|| {
                     let value = transcript.cells.value(cell);
                     if options.strict && wrapping == Wrapping::Fields {
-                        choices.extend(inferred_names(&value, &ARGUMENT_FIELDS, transcript));
+                        cli_options.extend(inferred_field_options(
+                            &value,
+                            &ARGUMENT_FIELDS,
+                            transcript,
+                        ));
                     }
-                    let inner = wrapping.content(&value, has_keys, transcript);
+                    let inner = wrapping.unwrap_value(&value, has_keys, transcript);
                     inner.map_or(cell, |inner| transcript.cells.cell(&inner))
                 });
                 transcript.entries[position as usize].value = *inner;
@@ -90,20 +95,26 @@ pub(super) fn unwrap(
         }
     }
     let keys = if has_keys { Keys::Value } else { Keys::None };
-    Ok((!transcript.has(&[Field::Key])).then_some(keys))
+    Ok((!transcript.has_any_field(&[Field::Key])).then_some(keys))
 }
 
 /// Returns an unknown field that looks like a key: every argument map has it, and its values vary
 /// and repeat.
-fn possible_key<'t>(transcript: &'t Transcript, pairing: &Pairing) -> Option<&'t str> {
-    let maps: Vec<_> = pairing
+fn find_possible_key_field<'t>(
+    transcript: &'t Transcript,
+    paired_operations: &PairedOperations,
+) -> Option<&'t str> {
+    let maps: Vec<_> = paired_operations
         .pairs(transcript)
-        .filter_map(|pair| map_in(pair.invocation.value, &transcript.cells)?.as_map())
+        .filter_map(|pair| as_map_value(pair.invocation.value, &transcript.cells)?.as_map())
         .collect();
     maps.first()?.keys().find_map(|field| {
-        let name = field
-            .as_name()
-            .filter(|name| matches!(transcript.meaning(name), Field::Other | Field::Label))?;
+        let name = field.as_name().filter(|name| {
+            matches!(
+                transcript.meaning_of_field(name),
+                Field::Other | Field::Label
+            )
+        })?;
         let values: BTreeSet<&Value> = maps
             .iter()
             .map(|map| map.get(field))
@@ -113,16 +124,17 @@ fn possible_key<'t>(transcript: &'t Transcript, pairing: &Pairing) -> Option<&'t
 }
 
 /// Returns the wrapping that all arguments share, and whether it contains keys.
-fn find(
+fn detect_wrapping(
     transcript: &Transcript,
-    pairing: &Pairing,
+    paired_operations: &PairedOperations,
     options: &Options<'_>,
     notes: &mut Vec<String>,
 ) -> Option<(Wrapping, bool)> {
     let cells = &transcript.cells;
-    let pairs = || pairing.pairs(transcript);
-    let is_query = |pair: &Pair<'_>| matches!(pair.role, Role::Query | Role::Lock);
-    let is_invoked_query = |pair: &Pair<'_>| is_query(pair) && !pair.invocation.has_single_value;
+    let pairs = || paired_operations.pairs(transcript);
+    let is_query = |pair: &OperationPair<'_>| matches!(pair.role, Role::Query | Role::Lock);
+    let is_invoked_query =
+        |pair: &OperationPair<'_>| is_query(pair) && !pair.invocation.has_single_value;
     let is_empty = |cell| cells.as_seq(cell).is_some_and(<[Cell]>::is_empty);
     if pairs().all(|pair| {
         cells.as_seq(pair.invocation.value).is_some()
@@ -139,7 +151,7 @@ fn find(
             .filter(|pair| is_invoked_query(pair) || !is_query(pair))
             .map(|pair| pair.invocation.value)
     };
-    if !arguments().all(|argument| map_in(argument, cells).is_some()) {
+    if !arguments().all(|argument| as_map_value(argument, cells).is_some()) {
         return None;
     }
     let mut distinct_arguments: Vec<Cell> = arguments().collect();
@@ -148,28 +160,32 @@ fn find(
     let maps = || {
         distinct_arguments
             .iter()
-            .filter_map(|cell| map_in(*cell, cells))
+            .filter_map(|cell| as_map_value(*cell, cells))
     };
-    let has_keys = maps().all(|map| field(map, Field::Key, transcript).is_some());
+    let has_keys = maps().all(|map| field_with_meaning(map, Field::Key, transcript).is_some());
     let has_fields = maps().any(|map| {
         Wrapping::Fields
-            .content(map, false, transcript)
-            .is_some_and(|it| !it.is_nil())
+            .unwrap_value(map, false, transcript)
+            .is_some_and(|content| !content.is_nil())
     });
     let has_invoked_query = pairs().any(|pair| is_invoked_query(&pair));
-    let found = if has_keys || (has_fields && has_invoked_query) {
+    let wrapping_and_keys = if has_keys || (has_fields && has_invoked_query) {
         (Wrapping::Fields, has_keys)
     } else if !has_fields
-        && maps().all(|map| Wrapping::Entry.content(map, true, transcript).is_some())
+        && maps().all(|map| {
+            Wrapping::SingleEntryMap
+                .unwrap_value(map, true, transcript)
+                .is_some()
+        })
     {
-        (Wrapping::Entry, true)
+        (Wrapping::SingleEntryMap, true)
     } else {
         return None;
     };
     let first = maps().next()?;
-    if found.1 && options.keys == Some(Keys::None) {
+    if wrapping_and_keys.1 && options.keys == Some(Keys::None) {
         return has_invoked_query
-            .then_some((found.0, false))
+            .then_some((wrapping_and_keys.0, false))
             .filter(|_| has_fields);
     }
     if !has_invoked_query {
@@ -177,21 +193,21 @@ fn find(
             "values such as {first} were read as keys with values; if there is one object, use --keys none"
         ));
     }
-    Some(found)
+    Some(wrapping_and_keys)
 }
 
 impl Wrapping {
     /// Unwraps a value to the argument or to `[key argument]`. Returns `None` if the value is not
     /// wrapped this way.
-    fn content(self, value: &Value, has_keys: bool, transcript: &Transcript) -> Option<Value> {
-        let part = |meaning| field(value, meaning, transcript).cloned();
+    fn unwrap_value(self, value: &Value, has_keys: bool, transcript: &Transcript) -> Option<Value> {
+        let part = |meaning| field_with_meaning(value, meaning, transcript).cloned();
         match self {
             Wrapping::List => Some(match value.as_seq()? {
                 [] => Value::Nil,
-                [only] => only.clone(),
+                [only_element] => only_element.clone(),
                 _ => value.clone(),
             }),
-            Wrapping::Entry => {
+            Wrapping::SingleEntryMap => {
                 let map = value.as_map().filter(|map| map.len() == 1)?;
                 let (key, value) = map.iter().next()?;
                 Some(Value::vector([key.clone(), value.clone()]))
@@ -203,37 +219,38 @@ impl Wrapping {
                     (Some(from), Some(to)) => Value::vector([from, to]),
                     (_, value) => value.unwrap_or_default(),
                 };
-                match has_keys {
-                    true => Some(Value::vector([part(Field::Key)?, argument])),
-                    false => Some(argument),
+                if has_keys {
+                    Some(Value::vector([part(Field::Key)?, argument]))
+                } else {
+                    Some(argument)
                 }
             }
         }
     }
 }
 
-fn map_in(cell: Cell, cells: &Cells) -> Option<&Value> {
+fn as_map_value(cell: Cell, cells: &Cells) -> Option<&Value> {
     cells
         .as_other(cell)
         .filter(|value| value.as_map().is_some())
 }
 
 /// Returns a `--field` option for each field of `map` whose inferred meaning is in `meanings`.
-pub(super) fn inferred_names(
+pub(super) fn inferred_field_options(
     map: &Value,
     meanings: &[Field],
     transcript: &Transcript,
-) -> Vec<Choice> {
+) -> Vec<CliOption> {
     let names = map.as_map().into_iter().flatten();
     names
         .filter_map(|(name, _)| name.as_name())
-        .filter(|name| meanings.contains(&transcript.meaning(name)))
-        .filter_map(|name| transcript.inferred_name(name))
+        .filter(|name| meanings.contains(&transcript.meaning_of_field(name)))
+        .filter_map(|name| transcript.inferred_option_for_name(name))
         .collect()
 }
 
 /// Finds the field of `map` that has this meaning, and returns its value.
-pub(super) fn field<'v>(
+pub(super) fn field_with_meaning<'v>(
     map: &'v Value,
     meaning: Field,
     transcript: &Transcript,
@@ -241,7 +258,7 @@ pub(super) fn field<'v>(
     let mut fields = map.as_map()?.iter();
     let has_meaning = |name: &Value| {
         name.as_name()
-            .is_some_and(|name| transcript.meaning(name) == meaning)
+            .is_some_and(|name| transcript.meaning_of_field(name) == meaning)
     };
     fields
         .find(|(name, _)| has_meaning(name))

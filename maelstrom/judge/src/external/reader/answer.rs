@@ -4,9 +4,9 @@
 //! responses are interpreted by module [`answers`](super::infer::answers).
 
 use super::Transcript;
-use super::choice::{Choice, scoped_answer};
-use super::field::{Field, words};
-use super::infer::names::classify;
+use super::choice::{CliOption, format_answer_option};
+use super::field::{Field, split_words};
+use super::infer::names::classify_field_name;
 use crate::edn::{Value, look_up};
 use crate::history::Kind;
 
@@ -17,41 +17,41 @@ pub(crate) enum AnswerKind {
     /// The response is an ordinary value, and indicates no outcome.
     Data,
     /// The operation took effect.
-    Yes,
+    Success,
     /// There is no value.
     Empty,
     /// The operation definitely did not take effect.
-    No,
+    Failure,
     /// The operation is indeterminate: it may have taken effect, or may still do so.
-    Open,
+    Indeterminate,
 }
 
 impl AnswerKind {
     /// Returns the outcome of an operation with this kind of response.
     pub fn outcome(self) -> Kind {
         match self {
-            AnswerKind::Data | AnswerKind::Yes => Kind::Ok,
-            AnswerKind::Empty | AnswerKind::No => Kind::Fail,
-            AnswerKind::Open => Kind::Info,
+            AnswerKind::Data | AnswerKind::Success => Kind::Ok,
+            AnswerKind::Empty | AnswerKind::Failure => Kind::Fail,
+            AnswerKind::Indeterminate => Kind::Info,
         }
     }
 }
 
 /// The known responses, in lowercase and without spaces. Each must match the whole response.
-const ANSWERS: [(AnswerKind, &str); 4] = [
+const KNOWN_RESPONSES: [(AnswerKind, &str); 4] = [
     (
-        AnswerKind::Yes,
+        AnswerKind::Success,
         "ok yes true done success succeeded successful acquired granted released stored swapped created \
          applied accepted committed complete completed returned finished ack acked written saved inserted added \
          appended enqueued queued pushed updated 1 t",
     ),
     (
-        AnswerKind::No,
+        AnswerKind::Failure,
         "no false fail failed failure notacquired notgranted notdone notok notstored unsuccessful held \
          taken wouldblock eagain ebusy errversion 0 f",
     ),
     (
-        AnswerKind::Open,
+        AnswerKind::Indeterminate,
         "info error err maybe errmaybe pending lost invoke invoked started running",
     ),
     (
@@ -64,35 +64,38 @@ const ANSWERS: [(AnswerKind, &str); 4] = [
 /// Words that determine the outcome only if they make up the entire response. Inside a longer text,
 /// such a word merely suggests that the text is a status message: `no conflict` and
 /// `already committed`, for example, are not rejections.
-const WORDS: [(AnswerKind, &str); 4] = [
-    (AnswerKind::Open, INDETERMINATE),
+const OUTCOME_WORDS: [(AnswerKind, &str); 4] = [
+    (AnswerKind::Indeterminate, INDETERMINATE_WORDS),
     (
-        AnswerKind::No,
+        AnswerKind::Failure,
         "refused denied rejected reject busy conflict mismatch abort aborted full already precondition \
          insufficient failedprecondition preconditionfailed permissiondenied",
     ),
-    (AnswerKind::Open, "error err exception"),
-    (AnswerKind::Yes, "ok"),
+    (AnswerKind::Indeterminate, "error err exception"),
+    (AnswerKind::Success, "ok"),
 ];
 
 /// Words that indicate an indefinite error, after which the operation may or may not have taken effect.
-const INDETERMINATE: &str = "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash \
+const INDETERMINATE_WORDS: &str = "timeout timedout timed deadline unknown indeterminate unavailable reset broken eof crash \
                              crashed cancelled canceled deadlineexceeded";
 
 /// The maximum length of a status message, in bytes.
-const MESSAGE_MAX: usize = 300;
+const MAX_MESSAGE_BYTES: usize = 300;
 
 /// The HTTP status codes commonly returned by data stores.
-const CODES: [(AnswerKind, &[i64]); 4] = [
-    (AnswerKind::Yes, &[200, 201, 204]),
+const HTTP_STATUS_CODES: [(AnswerKind, &[i64]); 4] = [
+    (AnswerKind::Success, &[200, 201, 204]),
     (AnswerKind::Empty, &[404]),
-    (AnswerKind::No, &[400, 401, 403, 409, 412, 422, 423, 429]),
-    (AnswerKind::Open, &[202, 408, 500, 502, 503, 504]),
+    (
+        AnswerKind::Failure,
+        &[400, 401, 403, 409, 412, 422, 423, 429],
+    ),
+    (AnswerKind::Indeterminate, &[202, 408, 500, 502, 503, 504]),
 ];
 
 /// Evidence about an operation's outcome, taken from one field of an entry or of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Signal {
+pub(super) enum OutcomeSignal {
     Status(AnswerKind),
     /// A flag, or a known error.
     Other(AnswerKind),
@@ -101,17 +104,24 @@ pub(super) enum Signal {
     UnknownFlag,
 }
 
-impl Signal {
+impl OutcomeSignal {
     /// Returns the first unrecognized word on which the outcome depends. The word is either the
     /// value of a flag, or an error that looks like a rejection although no status confirms the
     /// rejection.
-    pub fn unknown_word(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
-        let is_rejected = (signals.clone())
-            .any(|(it, _)| matches!(it, Signal::Status(AnswerKind::No | AnswerKind::Empty)));
-        let is_unknown = |(signal, value): &(Signal, Value)| match signal {
-            Signal::UnknownFlag => true,
-            Signal::UnknownError => {
-                !is_rejected && value.as_name().and_then(mentions_outcome) == Some(AnswerKind::No)
+    pub fn unknown_word(
+        signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
+    ) -> Option<Value> {
+        let is_rejected = (signals.clone()).any(|(signal, _)| {
+            matches!(
+                signal,
+                OutcomeSignal::Status(AnswerKind::Failure | AnswerKind::Empty)
+            )
+        });
+        let is_unknown = |(signal, value): &(OutcomeSignal, Value)| match signal {
+            OutcomeSignal::UnknownFlag => true,
+            OutcomeSignal::UnknownError => {
+                !is_rejected
+                    && value.as_name().and_then(mentioned_outcome) == Some(AnswerKind::Failure)
             }
             _ => false,
         };
@@ -120,14 +130,16 @@ impl Signal {
 
     /// Returns the first unrecognized error that leaves its operation indeterminate. Errors that
     /// mention a timeout or a similar word are skipped, because they are indefinite in any case.
-    pub fn unknown_error(signals: impl Iterator<Item = (Signal, Value)> + Clone) -> Option<Value> {
+    pub fn unknown_error(
+        signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
+    ) -> Option<Value> {
         let is_rejected = signals
             .clone()
-            .any(|(signal, _)| signal == Signal::Status(AnswerKind::No));
-        let is_indeterminate = |text: &str| mentions_any(text, INDETERMINATE);
+            .any(|(signal, _)| signal == OutcomeSignal::Status(AnswerKind::Failure));
+        let is_indeterminate = |text: &str| mentions_any(text, INDETERMINATE_WORDS);
         signals
             .into_iter()
-            .filter(|(signal, _)| *signal == Signal::UnknownError && !is_rejected)
+            .filter(|(signal, _)| *signal == OutcomeSignal::UnknownError && !is_rejected)
             .map(|(_, error)| error)
             .find(|error| {
                 *error != Value::Bool(true) && !error.as_name().is_some_and(is_indeterminate)
@@ -135,21 +147,23 @@ impl Signal {
     }
 
     /// Combines the signals of several fields into one outcome.
-    pub fn combine(signals: impl Iterator<Item = Signal>) -> Option<AnswerKind> {
-        let (mut strongest, mut is_rejected, mut has_error) = (None, false, false);
+    pub fn combine(signals: impl Iterator<Item = OutcomeSignal>) -> Option<AnswerKind> {
+        let (mut highest_priority_kind, mut is_rejected, mut has_error) = (None, false, false);
         for signal in signals {
-            is_rejected |= signal == Signal::Status(AnswerKind::No);
+            is_rejected |= signal == OutcomeSignal::Status(AnswerKind::Failure);
             match signal {
-                Signal::Status(answer_kind) | Signal::Other(answer_kind) => {
-                    strongest = strongest.max(Some(answer_kind))
+                OutcomeSignal::Status(answer_kind) | OutcomeSignal::Other(answer_kind) => {
+                    highest_priority_kind = highest_priority_kind.max(Some(answer_kind))
                 }
-                Signal::UnknownError => has_error = true,
-                Signal::UnknownFlag => strongest = Some(AnswerKind::Open),
+                OutcomeSignal::UnknownError => has_error = true,
+                OutcomeSignal::UnknownFlag => {
+                    highest_priority_kind = Some(AnswerKind::Indeterminate)
+                }
             }
         }
         // An unknown error makes the operation indeterminate, because the error may have occurred
         // after the operation took effect.
-        strongest.max((has_error && !is_rejected).then_some(AnswerKind::Open))
+        highest_priority_kind.max((has_error && !is_rejected).then_some(AnswerKind::Indeterminate))
     }
 }
 
@@ -163,53 +177,55 @@ impl Transcript {
     /// Classifies a response within `scope`, which is the name of an operation or a field.
     pub(crate) fn answer_kind_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         self.dialect
-            .answer_in(scope, answer)
+            .declared_answer_kind(scope, answer)
             .or_else(|| match answer {
-                Value::Bool(true) => Some(AnswerKind::Yes),
-                Value::Bool(false) => Some(AnswerKind::No),
+                Value::Bool(true) => Some(AnswerKind::Success),
+                Value::Bool(false) => Some(AnswerKind::Failure),
                 Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) => {
-                    kind_of_words(text)
+                    classify_text(text)
                 }
                 Value::Vector(parts) | Value::List(parts) => {
-                    self.answer_kind_in(scope, deciding_part(parts)?)
+                    self.answer_kind_in(scope, status_part(parts)?)
                 }
-                _ => Signal::combine(answer.as_map()?.iter().filter_map(|(name, value)| {
+                _ => OutcomeSignal::combine(answer.as_map()?.iter().filter_map(|(name, value)| {
                     let name = name.as_name()?;
-                    self.signal(name, self.meaning(name), value)
+                    self.signal(name, self.meaning_of_field(name), value)
                 })),
             })
     }
 
     /// Returns the outcome that `value` indicates in a field with this name and meaning.
-    pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<Signal> {
+    pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<OutcomeSignal> {
         let answer_kind = || self.answer_kind_in(name, value);
-        let flag = || match value.as_int() {
+        let as_flag = || match value.as_int() {
             Some(number) => matches!(number, 0 | 1).then_some(number == 1),
             None if value.as_name().is_none() && !matches!(value, Value::Bool(_)) => None,
             None => answer_kind().and_then(|answer_kind| {
-                matches!(answer_kind, AnswerKind::Yes | AnswerKind::No)
-                    .then_some(answer_kind == AnswerKind::Yes)
+                matches!(answer_kind, AnswerKind::Success | AnswerKind::Failure)
+                    .then_some(answer_kind == AnswerKind::Success)
             }),
         };
         Some(match field {
-            Field::Success | Field::Condition if value.is_nil() => Signal::Other(AnswerKind::Open),
+            Field::Success | Field::Condition if value.is_nil() => {
+                OutcomeSignal::Other(AnswerKind::Indeterminate)
+            }
             Field::Success | Field::Condition if value.as_name().is_some_and(is_word) => {
-                answer_kind().map_or(Signal::UnknownFlag, Signal::Other)
+                answer_kind().map_or(OutcomeSignal::UnknownFlag, OutcomeSignal::Other)
             }
-            Field::Success | Field::Condition => Signal::Other(if flag()? {
-                AnswerKind::Yes
+            Field::Success | Field::Condition => OutcomeSignal::Other(if as_flag()? {
+                AnswerKind::Success
             } else {
-                AnswerKind::No
+                AnswerKind::Failure
             }),
-            Field::Failure if flag()? => Signal::Other(AnswerKind::No),
-            Field::Open if flag()? => Signal::Other(AnswerKind::Open),
-            Field::Found if !flag()? => Signal::Other(AnswerKind::Empty),
-            Field::Status | Field::Kind | Field::Answer => {
-                Signal::Status(answer_kind().or_else(|| code(value.as_int()?))?)
-            }
-            Field::Error if *value == Value::Bool(true) => Signal::UnknownError,
-            Field::Error if !is_blank(value) => {
-                answer_kind().map_or(Signal::UnknownError, Signal::Other)
+            Field::Failure if as_flag()? => OutcomeSignal::Other(AnswerKind::Failure),
+            Field::Indeterminate if as_flag()? => OutcomeSignal::Other(AnswerKind::Indeterminate),
+            Field::Found if !as_flag()? => OutcomeSignal::Other(AnswerKind::Empty),
+            Field::Status | Field::Kind | Field::Answer => OutcomeSignal::Status(
+                answer_kind().or_else(|| classify_http_status(value.as_int()?))?,
+            ),
+            Field::Error if *value == Value::Bool(true) => OutcomeSignal::UnknownError,
+            Field::Error if !means_no_error(value) => {
+                answer_kind().map_or(OutcomeSignal::UnknownError, OutcomeSignal::Other)
             }
             _ => return None,
         })
@@ -217,59 +233,75 @@ impl Transcript {
 
     /// Returns the command-line options that reproduce the meanings inferred for the words and
     /// field names in a response.
-    pub(crate) fn inferred_in(&self, scope: &str, answer: &Value) -> Vec<Choice> {
-        if self.dialect.answer_in(scope, answer).is_some() {
+    pub(crate) fn inferred_options_for_response(
+        &self,
+        scope: &str,
+        answer: &Value,
+    ) -> Vec<CliOption> {
+        if self.dialect.declared_answer_kind(scope, answer).is_some() {
             return Vec::new();
         }
         if let Some(parts) = answer.as_seq() {
-            return deciding_part(parts).map_or(Vec::new(), |part| self.inferred_in(scope, part));
+            return status_part(parts).map_or(Vec::new(), |part| {
+                self.inferred_options_for_response(scope, part)
+            });
         }
-        let answer_kind = answer.as_name().and_then(kind_of_words);
-        let mut choices = Vec::from_iter(
-            answer_kind
-                .map(|answer_kind| Choice::inferred(scoped_answer(scope, answer_kind, answer))),
-        );
+        let answer_kind = answer.as_name().and_then(classify_text);
+        let mut cli_options = Vec::from_iter(answer_kind.map(|answer_kind| {
+            CliOption::inferred(format_answer_option(scope, answer_kind, answer))
+        }));
         for (name, value) in answer.as_map().into_iter().flatten() {
             let Some(name) = name.as_name() else { continue };
-            let field = self.meaning(name);
+            let field = self.meaning_of_field(name);
             if self.signal(name, field, value).is_some() {
-                choices.extend(self.inferred_name(name));
-                choices.extend(self.inferred_in_field(name, field, value));
+                cli_options.extend(self.inferred_option_for_name(name));
+                cli_options.extend(self.inferred_options_for_field(name, field, value));
             }
         }
-        choices
+        cli_options
     }
 
     /// Returns the command-line options that reproduce the meaning inferred for a field's value.
     /// The value may be a status code.
-    pub(super) fn inferred_in_field(&self, name: &str, field: Field, value: &Value) -> Vec<Choice> {
+    pub(super) fn inferred_options_for_field(
+        &self,
+        name: &str,
+        field: Field,
+        value: &Value,
+    ) -> Vec<CliOption> {
         match (self.signal(name, field, value), value.as_int()) {
-            (Some(Signal::Status(answer_kind)), Some(_))
-                if self.dialect.answer_in(name, value).is_none() =>
+            (Some(OutcomeSignal::Status(answer_kind)), Some(_))
+                if self.dialect.declared_answer_kind(name, value).is_none() =>
             {
-                vec![Choice::inferred(scoped_answer(name, answer_kind, value))]
+                vec![CliOption::inferred(format_answer_option(
+                    name,
+                    answer_kind,
+                    value,
+                ))]
             }
-            _ if field == Field::Error && is_blank(value) => Vec::new(),
-            _ => self.inferred_in(name, value),
+            _ if field == Field::Error && means_no_error(value) => Vec::new(),
+            _ => self.inferred_options_for_response(name, value),
         }
     }
 
     /// Returns the command-line option that reproduces the meaning inferred for a nested field, or
     /// `None` if the dialect already defines the field.
-    pub(crate) fn inferred_name(&self, name: &str) -> Option<Choice> {
-        let (field, rank) = classify(name);
-        Choice::of_field(name, field, rank)
-            .filter(|it| it.is_inferred && self.dialect.field(name).is_none())
+    pub(crate) fn inferred_option_for_name(&self, name: &str) -> Option<CliOption> {
+        let (field, rank) = classify_field_name(name);
+        CliOption::for_field(name, field, rank)
+            .filter(|cli_option| cli_option.is_inferred && self.dialect.field(name).is_none())
     }
 
     /// Returns the meaning of the field with this name.
-    pub(crate) fn meaning(&self, name: &str) -> Field {
-        self.dialect.field(name).unwrap_or_else(|| classify(name).0)
+    pub(crate) fn meaning_of_field(&self, name: &str) -> Field {
+        self.dialect
+            .field(name)
+            .unwrap_or_else(|| classify_field_name(name).0)
     }
 }
 
 /// Returns the status in a list that also contains a value or an explanation.
-fn deciding_part(parts: &[Value]) -> Option<&Value> {
+fn status_part(parts: &[Value]) -> Option<&Value> {
     match parts {
         [flag @ Value::Bool(_), _] | [_, flag @ Value::Bool(_)] => Some(flag),
         [word @ Value::Keyword(_), ..] => Some(word),
@@ -282,8 +314,8 @@ pub(super) fn is_word(text: &str) -> bool {
     !text.is_empty() && !text.contains(|c: char| c.is_ascii_digit())
 }
 
-fn kind_of_words(text: &str) -> Option<AnswerKind> {
-    if text.len() > MESSAGE_MAX {
+fn classify_text(text: &str) -> Option<AnswerKind> {
+    if text.len() > MAX_MESSAGE_BYTES {
         return None;
     }
     // The lookup ignores punctuation such as the `+` of Redis's `+OK`, but -1 must not match 1.
@@ -292,16 +324,16 @@ fn kind_of_words(text: &str) -> Option<AnswerKind> {
     let is_reply = text.strip_suffix("_ok").is_some_and(|request| {
         request != "not" && request.bytes().all(|byte| byte.is_ascii_lowercase())
     });
-    let known_kind = look_up(&ANSWERS, text).filter(|_| !is_negative);
+    let known_kind = look_up(&KNOWN_RESPONSES, text).filter(|_| !is_negative);
     known_kind
-        .or_else(|| look_up(&WORDS, text))
-        .or(is_reply.then_some(AnswerKind::Yes))
+        .or_else(|| look_up(&OUTCOME_WORDS, text))
+        .or(is_reply.then_some(AnswerKind::Success))
 }
 
 /// Returns the outcome that a word inside a text suggests. The result is used only to decide
 /// whether to ask the user, and never determines an outcome.
-pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
-    WORDS
+pub(crate) fn mentioned_outcome(text: &str) -> Option<AnswerKind> {
+    OUTCOME_WORDS
         .iter()
         .find(|(_, known_words)| mentions_any(text, known_words))
         .map(|(answer_kind, _)| *answer_kind)
@@ -309,20 +341,22 @@ pub(crate) fn mentions_outcome(text: &str) -> Option<AnswerKind> {
 
 /// Returns whether a text contains one of the space-separated words in `known_words`.
 fn mentions_any(text: &str, known_words: &str) -> bool {
-    let words = words(text.get(..MESSAGE_MAX).unwrap_or(text));
+    let words = split_words(text.get(..MAX_MESSAGE_BYTES).unwrap_or(text));
     known_words
         .split(' ')
         .any(|known_word| words.iter().any(|word| word == known_word))
 }
 
 /// Classifies a number as an HTTP status code.
-pub(super) fn code(number: i64) -> Option<AnswerKind> {
-    let found = CODES.iter().find(|(_, codes)| codes.contains(&number));
-    found.map(|(answer_kind, _)| *answer_kind)
+pub(super) fn classify_http_status(number: i64) -> Option<AnswerKind> {
+    let matching_entry = HTTP_STATUS_CODES
+        .iter()
+        .find(|(_, codes)| codes.contains(&number));
+    matching_entry.map(|(answer_kind, _)| *answer_kind)
 }
 
 /// Returns whether a value is a common representation of "no error".
-fn is_blank(value: &Value) -> bool {
+fn means_no_error(value: &Value) -> bool {
     value.is_nil()
         || *value == Value::Bool(false)
         || value.as_int() == Some(0)

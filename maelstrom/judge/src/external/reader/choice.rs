@@ -4,13 +4,13 @@
 use std::borrow::Cow;
 
 use super::answer::AnswerKind;
-use super::dialect::{ANSWERS, ARGUMENT, FIELDS, without_colon};
+use super::dialect::{ANSWER_MEANINGS, ARGUMENT_MEANING, FIELD_MEANINGS, without_colon};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 
 /// A command-line option that reproduces one decision about how to read a file.
 #[derive(Clone, Debug)]
-pub(crate) struct Choice {
+pub(crate) struct CliOption {
     pub option: String,
     /// Whether the option was inferred, in which case `--strict` requires the user to pass it. This
     /// is false if the user did pass it, or if Jepsen's format implies it.
@@ -20,37 +20,47 @@ pub(crate) struct Choice {
     pub(super) rank: Rank,
 }
 
-impl Choice {
-    pub fn inferred(option: String) -> Choice {
-        Choice {
+impl CliOption {
+    pub fn inferred(option: String) -> CliOption {
+        CliOption {
             option,
             is_inferred: true,
-            rank: Rank::Possible,
+            rank: Rank::Fallback,
         }
     }
 
     /// Returns the option that gives the field `name` the meaning `field`, with this rank.
-    pub(super) fn of_field(name: &str, field: Field, rank: Rank) -> Option<Choice> {
-        let (meaning, _) = FIELDS.iter().find(|(_, candidate)| *candidate == field)?;
+    pub(super) fn for_field(name: &str, field: Field, rank: Rank) -> Option<CliOption> {
+        let (meaning, _) = FIELD_MEANINGS
+            .iter()
+            .find(|(_, candidate)| *candidate == field)?;
         let is_argument = field == Field::Value && rank == Rank::Argument;
         let is_jepsen_name = *meaning == name || name == "exception";
-        Some(Choice {
-            option: option("field", if is_argument { ARGUMENT } else { meaning }, name),
+        Some(CliOption {
+            option: option(
+                "field",
+                if is_argument {
+                    ARGUMENT_MEANING
+                } else {
+                    meaning
+                },
+                name,
+            ),
             is_inferred: !is_jepsen_name && field != Field::Ignored,
             rank,
         })
     }
 
-    pub fn standard(option: String) -> Choice {
-        Choice {
+    pub fn not_inferred(option: String) -> CliOption {
+        CliOption {
             is_inferred: false,
-            ..Choice::inferred(option)
+            ..CliOption::inferred(option)
         }
     }
 }
 
 /// Formats a value as it is written in an option.
-pub(crate) fn spelling(value: &Value) -> String {
+pub(crate) fn format_option_value(value: &Value) -> String {
     match value {
         Value::Nil => "null".to_owned(),
         value => without_colon(&value.words()).to_owned(),
@@ -59,8 +69,8 @@ pub(crate) fn spelling(value: &Value) -> String {
 
 /// Returns the option that defines a response within a scope, such as `--answer cas:fail=null`. The
 /// scope is an operation or a field name. If the scope is empty, the option applies everywhere.
-pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
-    let (meaning, _) = ANSWERS
+pub(crate) fn format_answer_option(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
+    let (meaning, _) = ANSWER_MEANINGS
         .iter()
         .find(|(_, candidate)| *candidate == answer_kind)
         .expect("every kind of answer has a name");
@@ -68,7 +78,7 @@ pub(crate) fn scoped_answer(scope: &str, answer_kind: AnswerKind, answer: &Value
     option(
         "answer",
         &format!("{scope}{separator}{meaning}"),
-        &spelling(answer),
+        &format_option_value(answer),
     )
 }
 

@@ -6,18 +6,18 @@ use std::collections::BTreeMap;
 use anyhow::{Result, anyhow, ensure};
 
 use super::answer::AnswerKind;
-use super::choice::{Choice, option, spelling};
+use super::choice::{CliOption, format_option_value, option};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 use crate::history::Kind;
 
 /// The meanings that a field can be given.
-pub(super) const FIELDS: [(&str, Field); 22] = [
+pub(super) const FIELD_MEANINGS: [(&str, Field); 22] = [
     ("type", Field::Kind),
     ("process", Field::Process),
     ("f", Field::Function),
     ("value", Field::Value),
-    (ARGUMENT, Field::Value),
+    (ARGUMENT_MEANING, Field::Value),
     ("answer", Field::Answer),
     ("key", Field::Key),
     ("from", Field::Expected),
@@ -25,7 +25,7 @@ pub(super) const FIELDS: [(&str, Field); 22] = [
     ("status", Field::Status),
     ("success", Field::Success),
     ("failure", Field::Failure),
-    ("indeterminate", Field::Open),
+    ("indeterminate", Field::Indeterminate),
     ("found", Field::Found),
     ("condition", Field::Condition),
     ("error", Field::Error),
@@ -38,13 +38,13 @@ pub(super) const FIELDS: [(&str, Field); 22] = [
 ];
 
 /// The `--field` meaning for a field that holds only arguments, never responses.
-pub(super) const ARGUMENT: &str = "argument";
+pub(super) const ARGUMENT_MEANING: &str = "argument";
 
 /// The meanings that a response can be given.
-pub(super) const ANSWERS: [(&str, AnswerKind); 5] = [
-    ("ok", AnswerKind::Yes),
-    ("fail", AnswerKind::No),
-    ("info", AnswerKind::Open),
+pub(super) const ANSWER_MEANINGS: [(&str, AnswerKind); 5] = [
+    ("ok", AnswerKind::Success),
+    ("fail", AnswerKind::Failure),
+    ("info", AnswerKind::Indeterminate),
     ("empty", AnswerKind::Empty),
     ("value", AnswerKind::Data),
 ];
@@ -78,9 +78,9 @@ pub struct Dialect {
     /// Operation names, each paired with the meaning of its answer field: a status or a result.
     answer_fields: Vec<(String, Field)>,
     order: Option<Order>,
-    is_order_given: bool,
+    is_order_declared: bool,
     /// The options that select this dialect, in the order in which they were set or inferred.
-    choices: Vec<Choice>,
+    cli_options: Vec<CliOption>,
 }
 
 /// The criterion that determines the chronological order of a file's entries.
@@ -106,8 +106,9 @@ pub(super) struct FieldMeaning {
     pub field: Field,
     pub rank: Rank,
     pub is_argument: bool,
-    /// Breaks ties between fields with the same meaning and rank. The lower number wins.
-    pub number: u32,
+    /// The order in which this field was defined. Of two fields with the same meaning and rank, the
+    /// earlier one wins.
+    pub definition_order: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -133,22 +134,22 @@ impl Dialect {
     pub fn set_field(&mut self, meaning: &str, name: &str) -> Result<()> {
         let name = without_colon(name);
         if let Some((operation, role)) = meaning.rsplit_once(':') {
-            let role = parse(
+            let role = parse_meaning(
                 &[("status", Field::Status), ("answer", Field::Answer)],
                 role,
             )?;
             ensure!(
-                self.answer_field_of(operation).is_none(),
+                self.answer_field_meaning(operation).is_none(),
                 "{name:?} has two meanings"
             );
             self.answer_fields.push((operation.to_owned(), role));
-            self.given(option("field", meaning, name));
+            self.record_declared_option(option("field", meaning, name));
             return Ok(());
         }
-        let field = parse(&FIELDS, meaning)?;
+        let field = parse_meaning(&FIELD_MEANINGS, meaning)?;
         ensure!(!self.fields.contains_key(name), "{name:?} has two meanings");
-        self.insert_field(name, field, Rank::Given, meaning == ARGUMENT);
-        self.given(option("field", meaning, name));
+        self.insert_field(name, field, Rank::Declared, meaning == ARGUMENT_MEANING);
+        self.record_declared_option(option("field", meaning, name));
         Ok(())
     }
 
@@ -163,14 +164,14 @@ impl Dialect {
     /// Returns an error if the meaning does not exist, or the response already has a meaning.
     pub fn set_answer(&mut self, meaning: &str, answer: &str) -> Result<()> {
         let (scope, name) = meaning.rsplit_once(':').unzip();
-        let answer_kind = parse(&ANSWERS, name.unwrap_or(meaning))?;
+        let answer_kind = parse_meaning(&ANSWER_MEANINGS, name.unwrap_or(meaning))?;
         let (scope, word) = (scope.map(str::to_owned), without_colon(answer).to_owned());
-        let is_set = self
+        let is_already_defined = self
             .answers
             .iter()
-            .any(|it| it.scope == scope && it.word == word);
-        ensure!(!is_set, "{word:?} has two meanings");
-        self.given(option("answer", meaning, &word));
+            .any(|existing| existing.scope == scope && existing.word == word);
+        ensure!(!is_already_defined, "{word:?} has two meanings");
+        self.record_declared_option(option("answer", meaning, &word));
         self.answers.push(AnswerMeaning {
             scope,
             word,
@@ -185,12 +186,12 @@ impl Dialect {
     ///
     /// Returns an error if the meaning does not exist, or the word already has a meaning.
     pub fn set_type(&mut self, meaning: &str, word: &str) -> Result<()> {
-        let (kind, word) = (parse(&TYPES, meaning)?, without_colon(word));
+        let (kind, word) = (parse_meaning(&TYPES, meaning)?, without_colon(word));
         ensure!(
             self.types.insert(word.to_owned(), kind).is_none(),
             "{word:?} has two meanings"
         );
-        self.given(option("type", meaning, word));
+        self.record_declared_option(option("type", meaning, word));
         Ok(())
     }
 
@@ -202,35 +203,35 @@ impl Dialect {
     /// Returns an error if the name is already mapped.
     pub fn set_operation(&mut self, meaning: &str, name: &str) -> Result<()> {
         let name = without_colon(name);
-        let earlier = self.operations.insert(name.to_owned(), meaning.to_owned());
-        ensure!(earlier.is_none(), "{name:?} has two meanings");
-        self.given(option("operation", meaning, name));
+        let previous_meaning = self.operations.insert(name.to_owned(), meaning.to_owned());
+        ensure!(previous_meaning.is_none(), "{name:?} has two meanings");
+        self.record_declared_option(option("operation", meaning, name));
         Ok(())
     }
 
     /// Sets how the entries are ordered.
     pub fn set_order(&mut self, order: Order) {
-        (self.order, self.is_order_given) = (Some(order), true);
-        self.given(order.option());
+        (self.order, self.is_order_declared) = (Some(order), true);
+        self.record_declared_option(order.option());
     }
 
-    fn given(&mut self, option: String) {
-        self.choices.push(Choice {
+    fn record_declared_option(&mut self, option: String) {
+        self.cli_options.push(CliOption {
             option,
             is_inferred: false,
-            rank: Rank::Given,
+            rank: Rank::Declared,
         });
     }
 
     fn insert_field(&mut self, name: &str, field: Field, rank: Rank, is_argument: bool) {
-        let number = self.fields.len() as u32;
+        let definition_order = self.fields.len() as u32;
         self.fields.insert(
             name.to_owned(),
             FieldMeaning {
                 field,
                 rank,
                 is_argument,
-                number,
+                definition_order,
             },
         );
     }
@@ -246,42 +247,44 @@ impl Dialect {
             && self
                 .fields
                 .values()
-                .any(|it| it.field == field && it.rank == Rank::Given);
+                .any(|meaning| meaning.field == field && meaning.rank == Rank::Declared);
         if is_second_key {
             return;
         }
         self.insert_field(name, field, rank, is_argument);
-        self.choices.extend(Choice::of_field(name, field, rank));
+        self.cli_options
+            .extend(CliOption::for_field(name, field, rank));
     }
 
     /// Replaces the meaning that was inferred from the name of a field.
     pub(super) fn revise_field(&mut self, name: &str, field: Field) {
         let meaning = self.fields.get_mut(name).expect("the field has a meaning");
-        let earlier = Choice::of_field(name, meaning.field, meaning.rank).map(|it| it.option);
-        self.choices
-            .retain(|choice| Some(&choice.option) != earlier.as_ref());
-        self.choices
-            .extend(Choice::of_field(name, field, meaning.rank));
+        let previous_option = CliOption::for_field(name, meaning.field, meaning.rank)
+            .map(|cli_option| cli_option.option);
+        self.cli_options
+            .retain(|cli_option| Some(&cli_option.option) != previous_option.as_ref());
+        self.cli_options
+            .extend(CliOption::for_field(name, field, meaning.rank));
         meaning.field = field;
     }
 
-    /// Sets the inferred order, unless an order is already set. `is_unusual` is true if Jepsen's
+    /// Sets the inferred order, unless an order is already set. `is_nonstandard` is true if Jepsen's
     /// format implies a different order.
-    pub(super) fn infer_order(&mut self, order: Order, is_unusual: bool) {
+    pub(super) fn infer_order(&mut self, order: Order, is_nonstandard: bool) {
         if self.order.is_none() {
             self.order = Some(order);
-            self.choices
-                .extend(is_unusual.then(|| Choice::inferred(order.option())));
+            self.cli_options
+                .extend(is_nonstandard.then(|| CliOption::inferred(order.option())));
         }
     }
 
     /// Treats the answer field as a status for one operation, unless the user specified the field's
     /// meaning.
     pub(super) fn infer_status_in_answer(&mut self, operation: &str, name: &str) {
-        if self.answer_field_of(operation).is_none() {
+        if self.answer_field_meaning(operation).is_none() {
             self.answer_fields
                 .push((operation.to_owned(), Field::Status));
-            self.add(Choice::inferred(option(
+            self.add_cli_option(CliOption::inferred(option(
                 "field",
                 &format!("{operation}:status"),
                 name,
@@ -291,10 +294,10 @@ impl Dialect {
 
     /// Sets the inferred meaning of a type word, unless it already has a meaning.
     pub(super) fn infer_type(&mut self, word: &Value, kind: Kind) {
-        if self.kind(word).is_none() {
-            let word = spelling(word);
+        if self.entry_kind(word).is_none() {
+            let word = format_option_value(word);
             if word != kind.name() {
-                self.add(Choice::inferred(option("type", kind.name(), &word)));
+                self.add_cli_option(CliOption::inferred(option("type", kind.name(), &word)));
             }
             self.types.insert(word, kind);
         }
@@ -302,45 +305,48 @@ impl Dialect {
 
     /// Makes a field part of the key, overriding any previous meaning.
     pub(super) fn set_key(&mut self, name: &str) {
-        self.insert_field(name, Field::Key, Rank::Given, false);
+        self.insert_field(name, Field::Key, Rank::Declared, false);
     }
 
-    pub(super) fn add(&mut self, choice: Choice) {
-        self.choices.push(choice);
+    pub(super) fn add_cli_option(&mut self, cli_option: CliOption) {
+        self.cli_options.push(cli_option);
     }
 
-    pub(crate) fn choices(&self) -> Vec<Choice> {
-        let mut choices = self.choices.clone();
-        choices.sort_by_key(|choice| std::cmp::Reverse(choice.rank));
-        choices
+    pub(crate) fn cli_options(&self) -> Vec<CliOption> {
+        let mut cli_options = self.cli_options.clone();
+        cli_options.sort_by_key(|cli_option| std::cmp::Reverse(cli_option.rank));
+        cli_options
     }
 
-    pub(super) fn meaning(&self, name: &str) -> Option<FieldMeaning> {
+    pub(super) fn field_meaning(&self, name: &str) -> Option<FieldMeaning> {
         self.fields.get(name).copied()
     }
 
     pub(crate) fn field(&self, name: &str) -> Option<Field> {
-        Some(self.meaning(name)?.field)
+        Some(self.field_meaning(name)?.field)
     }
 
     /// Returns the names of the fields that the user declared.
-    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
-        let given = self.fields.iter().filter(|(_, it)| it.rank == Rank::Given);
-        given.map(|(name, _)| &**name)
+    pub(super) fn declared_field_names(&self) -> impl Iterator<Item = &str> {
+        let declared_fields = self
+            .fields
+            .iter()
+            .filter(|(_, meaning)| meaning.rank == Rank::Declared);
+        declared_fields.map(|(name, _)| &**name)
     }
 
     /// Returns whether the user declared this field as a key.
-    pub(crate) fn is_given_key(&self, name: &str) -> bool {
-        self.meaning(name)
-            .is_some_and(|it| (it.field, it.rank) == (Field::Key, Rank::Given))
+    pub(crate) fn is_declared_key(&self, name: &str) -> bool {
+        self.field_meaning(name)
+            .is_some_and(|meaning| (meaning.field, meaning.rank) == (Field::Key, Rank::Declared))
     }
 
     pub(super) fn order(&self) -> Option<Order> {
         self.order
     }
 
-    pub(super) fn is_order_given(&self) -> bool {
-        self.is_order_given
+    pub(super) fn is_order_declared(&self) -> bool {
+        self.is_order_declared
     }
 
     /// Returns whether any type word denotes an invocation.
@@ -349,28 +355,32 @@ impl Dialect {
     }
 
     /// Returns whether the answer field is a status for this operation.
-    pub(super) fn has_status_in_answer(&self, operation: &str) -> bool {
-        self.answer_field_of(operation) == Some(Field::Status)
+    pub(super) fn is_answer_a_status(&self, operation: &str) -> bool {
+        self.answer_field_meaning(operation) == Some(Field::Status)
     }
 
-    fn answer_field_of(&self, operation: &str) -> Option<Field> {
+    fn answer_field_meaning(&self, operation: &str) -> Option<Field> {
         let mut fields = self.answer_fields.iter();
-        let found = fields.find(|(name, _)| self.operation(name).eq_ignore_ascii_case(operation));
-        found.map(|(_, field)| *field)
+        let matching_entry =
+            fields.find(|(name, _)| self.map_operation(name).eq_ignore_ascii_case(operation));
+        matching_entry.map(|(_, field)| *field)
     }
 
-    pub(super) fn kind(&self, word: &Value) -> Option<Kind> {
+    pub(super) fn entry_kind(&self, word: &Value) -> Option<Kind> {
         let answer = || {
             word.as_name()
-                .and(self.answer(word))
+                .and(self.answer_kind(word))
                 .map(AnswerKind::outcome)
         };
-        self.types.get(&spelling(word)).copied().or_else(answer)
+        self.types
+            .get(&format_option_value(word))
+            .copied()
+            .or_else(answer)
     }
 
     /// Returns the model's name for an operation or a transaction step, or `name` itself if there
     /// is no mapping. The lookup ignores case.
-    pub(crate) fn operation<'a>(&'a self, name: &'a str) -> &'a str {
+    pub(crate) fn map_operation<'a>(&'a self, name: &'a str) -> &'a str {
         let mut operations = self.operations.iter();
         let case_insensitive_match = || {
             Some(
@@ -385,21 +395,21 @@ impl Dialect {
             .map_or(name, |meaning| meaning)
     }
 
-    pub(crate) fn has_operations(&self) -> bool {
+    pub(crate) fn has_operation_mappings(&self) -> bool {
         !self.operations.is_empty()
     }
 
-    pub(crate) fn answer(&self, answer: &Value) -> Option<AnswerKind> {
-        self.answer_in("", answer)
+    pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
+        self.declared_answer_kind("", answer)
     }
 
     /// Returns the meaning that the user set for a response within `scope`, which is an operation
     /// or a status field.
-    pub(crate) fn answer_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
+    pub(crate) fn declared_answer_kind(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         if self.answers.is_empty() {
             return None;
         }
-        let word = spelling(answer);
+        let word = format_option_value(answer);
         let matches = |pattern: &str| {
             pattern == word
                 || (pattern == "nil" && answer.is_nil())
@@ -409,19 +419,31 @@ impl Dialect {
         };
         self.answers
             .iter()
-            .filter(|it| it.scope.as_deref().is_none_or(|it| it == scope) && matches(&it.word))
-            .max_by_key(|it| (it.scope.is_some(), it.word == word, it.word.len()))
-            .map(|it| it.answer_kind)
+            .filter(|meaning| {
+                meaning
+                    .scope
+                    .as_deref()
+                    .is_none_or(|declared_scope| declared_scope == scope)
+                    && matches(&meaning.word)
+            })
+            .max_by_key(|meaning| {
+                (
+                    meaning.scope.is_some(),
+                    meaning.word == word,
+                    meaning.word.len(),
+                )
+            })
+            .map(|meaning| meaning.answer_kind)
     }
 
-    pub(crate) fn has_answers(&self) -> bool {
+    pub(crate) fn has_declared_answers(&self) -> bool {
         !self.answers.is_empty()
     }
 }
 
-fn parse<T: Copy>(meanings: &[(&str, T)], meaning: &str) -> Result<T> {
-    let found = meanings.iter().find(|(name, _)| *name == meaning);
-    found.map(|(_, meaning)| *meaning).ok_or_else(|| {
+fn parse_meaning<T: Copy>(meanings: &[(&str, T)], meaning: &str) -> Result<T> {
+    let matching_entry = meanings.iter().find(|(name, _)| *name == meaning);
+    matching_entry.map(|(_, meaning)| *meaning).ok_or_else(|| {
         let names: Vec<&str> = meanings.iter().map(|(name, _)| *name).collect();
         anyhow!("{meaning:?} is not one of {}", names.join(", "))
     })

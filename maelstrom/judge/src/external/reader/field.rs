@@ -30,7 +30,7 @@ pub(crate) enum Field {
     /// indeterminate, or found a value.
     Success,
     Failure,
-    Open,
+    Indeterminate,
     Found,
     /// A success flag that applies only to locks and compare-and-set. Other operations may also
     /// have this field, but always set to false.
@@ -50,21 +50,21 @@ pub(crate) enum Field {
 }
 
 /// The number of meanings.
-pub(super) const FIELDS: usize = Field::Other as usize + 1;
+pub(super) const FIELD_COUNT: usize = Field::Other as usize + 1;
 
 /// The confidence in the meaning of a field name. If two fields have the same meaning, the higher
 /// rank wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rank {
     /// The name often means something else.
-    Possible,
+    Fallback,
     /// The name is used only for arguments, never for responses.
     Argument,
     Common,
     /// The name is the one that Jepsen uses.
-    Usual,
+    Jepsen,
     /// The user declared the meaning.
-    Given,
+    Declared,
 }
 
 /// A field name and its meaning.
@@ -72,33 +72,34 @@ pub(crate) enum Rank {
 pub(super) struct ResolvedField {
     pub field: Field,
     pub rank: Rank,
-    /// Breaks ties between fields with the same meaning and rank. The lower number wins.
-    pub number: u32,
+    /// The order in which the dialect defined this field. Of two fields with the same meaning and
+    /// rank, the earlier one wins.
+    pub definition_order: u32,
     /// Whether the field holds only arguments, never responses.
     pub is_argument: bool,
     /// The time unit in nanoseconds, if the name includes one.
-    pub unit: Option<i64>,
+    pub unit_nanos: Option<i64>,
     /// The interned name.
     pub name: u32,
 }
 
 impl ResolvedField {
     /// Looks up an interned field name in the dialect.
-    pub fn of(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
+    pub fn new(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
         let text = cells.interned(name);
-        let meaning = dialect.meaning(text);
-        let field = meaning.map_or(Field::Other, |it| it.field);
+        let meaning = dialect.field_meaning(text);
+        let field = meaning.map_or(Field::Other, |meaning| meaning.field);
         let is_time = matches!(
             field,
             Field::Time | Field::Start | Field::End | Field::Duration
         );
         ResolvedField {
             field,
-            rank: meaning.map_or(Rank::Common, |it| it.rank),
-            number: meaning.map_or(0, |it| it.number),
-            is_argument: meaning.is_some_and(|it| it.is_argument),
-            unit: is_time
-                .then(|| look_up(&UNITS, words(text).last()?))
+            rank: meaning.map_or(Rank::Common, |meaning| meaning.rank),
+            definition_order: meaning.map_or(0, |meaning| meaning.definition_order),
+            is_argument: meaning.is_some_and(|meaning| meaning.is_argument),
+            unit_nanos: is_time
+                .then(|| look_up(&TIME_UNITS, split_words(text).last()?))
                 .flatten(),
             name,
         }
@@ -106,7 +107,7 @@ impl ResolvedField {
 }
 
 /// The unit suffixes of time fields, with their lengths in nanoseconds.
-pub(super) const UNITS: [(i64, &str); 4] = [
+pub(super) const TIME_UNITS: [(i64, &str); 4] = [
     (1, "nanoseconds nanos nano ns"),
     (1_000, "microseconds micros micro us µs"),
     (1_000_000, "milliseconds millis milli ms"),
@@ -114,7 +115,7 @@ pub(super) const UNITS: [(i64, &str); 4] = [
 ];
 
 /// Splits a name into lowercase words: `startTime_ms` becomes `start`, `time` and `ms`.
-pub(super) fn words(name: &str) -> Vec<String> {
+pub(super) fn split_words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_lower = false;
     for c in name.chars() {
@@ -130,7 +131,7 @@ pub(super) fn words(name: &str) -> Vec<String> {
 }
 
 /// Returns whether a function name denotes a compare-and-set.
-pub(super) fn is_swap(function: &str) -> bool {
+pub(super) fn is_cas(function: &str) -> bool {
     let name = plain(function);
     name == "cas" || name.starts_with("compare")
 }

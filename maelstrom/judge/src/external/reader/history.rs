@@ -4,12 +4,12 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use super::field::{Field, ResolvedField};
-use super::{Dialect, Entry, Moment, Transcript};
+use super::{Dialect, Entry, Timestamp, Transcript};
 use crate::edn::{Cell, Value};
 use crate::history::{History, Kind, Operation, Process};
 
 /// The most common function names, which are borrowed instead of allocated.
-const FUNCTIONS: [&str; 16] = [
+const COMMON_FUNCTION_NAMES: [&str; 16] = [
     "read",
     "write",
     "cas",
@@ -31,22 +31,22 @@ const FUNCTIONS: [&str; 16] = [
 impl Transcript {
     /// Returns the operations as a history, with the names and values from the file.
     pub fn to_history(&self) -> History {
-        self.history(self.has_spans)
+        self.build_history(self.has_single_entry_operations)
     }
 
     /// Returns the operations as a history in which the value of each completion is its response.
-    pub(crate) fn to_history_of_answers(&self) -> History {
-        self.history(true)
+    pub(crate) fn to_history_with_responses(&self) -> History {
+        self.build_history(true)
     }
 
-    fn history(&self, uses_answers: bool) -> History {
-        let has_numbers_as_keys = self.is_json && self.has_numeric_log_keys();
+    fn build_history(&self, uses_answers: bool) -> History {
+        let has_numeric_keys = self.is_json && self.has_numeric_log_keys();
         let mut history = History::default();
         for entry in &self.entries {
-            let f = function(self.cells.interned(entry.function));
+            let f = function_name(self.cells.interned(entry.function));
             // If the file has a separate answer field, `apply_answers` has swapped that field with
             // `value`, so the answer field now holds the original `value`.
-            let answer_field = self.field(entry, Field::Answer);
+            let answer_field = self.field_value(entry, Field::Answer);
             let has_separate_answer =
                 !uses_answers && !answer_field.is_nothing() && entry.kind != Some(Kind::Invoke);
             let mut value = self.cells.value(if has_separate_answer {
@@ -54,14 +54,14 @@ impl Transcript {
             } else {
                 entry.value
             });
-            if self.dialect.has_operations() {
+            if self.dialect.has_operation_mappings() {
                 value = with_steps_renamed(value, &self.dialect);
             }
             if self.is_json || self.has_nonstandard_steps {
-                value = with_keywords(&f, value, has_numbers_as_keys);
+                value = with_keywords(&f, value, has_numeric_keys);
             }
             let mut operation = self.operation(entry, f, value);
-            for field in self.extra(entry) {
+            for field in self.extra_fields(entry) {
                 let value = match field.field {
                     Field::Answer if has_separate_answer => self.cells.value(entry.value),
                     Field::Answer if uses_answers || entry.kind != Some(Kind::Invoke) => continue,
@@ -82,7 +82,7 @@ impl Transcript {
     pub(crate) fn operation(&self, entry: &Entry, f: Cow<'static, str>, value: Value) -> Operation {
         Operation {
             index: entry.index as usize,
-            time: Duration::from_nanos(entry.moment.nanoseconds()),
+            time: Duration::from_nanos(entry.timestamp.nanoseconds()),
             kind: entry.kind.expect("every entry has a kind"),
             process: entry.client().map_or(Process::Nemesis, Process::Client),
             f,
@@ -94,33 +94,33 @@ impl Transcript {
     }
 
     /// Adds an operation of a history, without any inference.
-    pub(super) fn add(&mut self, operation: &Operation) {
+    pub(super) fn push_operation(&mut self, operation: &Operation) {
         let cells = &mut self.cells;
         let client = match operation.process {
             Process::Client(client) => i64::try_from(client).ok().and_then(Cell::int),
             Process::Nemesis => None,
         };
         let extra = operation.extra.iter().map(|(name, value)| {
-            let resolved = ResolvedField {
+            let resolved_field = ResolvedField {
                 field: if name == "key" {
                     Field::Key
                 } else {
                     Field::Ignored
                 },
-                ..ResolvedField::of(cells.text(name), &Dialect::default(), cells)
+                ..ResolvedField::new(cells.text(name), &Dialect::default(), cells)
             };
-            (resolved, cells.cell(value))
+            (resolved_field, cells.cell(value))
         });
         let extra: Vec<_> = extra.collect();
         let entry = Entry {
             process: client.unwrap_or(Cell::NIL),
             value: cells.cell(&operation.value),
-            moment: Moment::of(operation.time.as_nanos() as u64),
+            timestamp: Timestamp::from_nanos(operation.time.as_nanos() as u64),
             function: cells.text(&operation.f),
             index: operation.index as u32,
             line: 0,
-            extra: self.add_extra(extra.into_iter()),
-            number: 0,
+            extra: self.push_extra_fields(extra.into_iter()),
+            operation_id: 0,
             kind: Some(operation.kind),
             has_single_value: false,
             found_nothing: false,
@@ -131,23 +131,26 @@ impl Transcript {
     /// Returns whether the keys of logs are numbers. In JSON, a poll result is an object, so its
     /// keys have become strings.
     fn has_numeric_log_keys(&self) -> bool {
-        let is_send = |step: &Cell| match self.cells.as_seq(*step) {
+        let is_send_with_numeric_key = |step: &Cell| match self.cells.as_seq(*step) {
             Some([name, key, ..]) => {
                 self.cells.as_name(*name) == Some("send") && key.as_int().is_some()
             }
             _ => false,
         };
-        let mut steps = self
+        let mut step_lists = self
             .entries
             .iter()
             .filter_map(|entry| self.cells.as_seq(entry.value));
-        steps.any(|steps| steps.iter().any(is_send))
+        step_lists.any(|steps| steps.iter().any(is_send_with_numeric_key))
     }
 }
 
-fn function(name: &str) -> Cow<'static, str> {
-    match FUNCTIONS.into_iter().find(|known| *known == name) {
-        Some(known) => Cow::Borrowed(known),
+fn function_name(name: &str) -> Cow<'static, str> {
+    match COMMON_FUNCTION_NAMES
+        .into_iter()
+        .find(|common_name| *common_name == name)
+    {
+        Some(common_name) => Cow::Borrowed(common_name),
         None => Cow::Owned(name.to_owned()),
     }
 }
@@ -159,11 +162,11 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     };
     let rename = |name: &Value| {
         let name = name.as_name()?.trim_start_matches(':');
-        Some(dialect.operation(name))
-            .filter(|it| *it != name)
+        Some(dialect.map_operation(name))
+            .filter(|new_name| *new_name != name)
             .map(Value::keyword)
     };
-    let renamed = |step: &Value| {
+    let rename_step = |step: &Value| {
         if let Some((name, rest)) = step.as_seq().and_then(<[Value]>::split_first) {
             return Some(Value::vector([rename(name)?].iter().chain(rest).cloned()));
         }
@@ -175,25 +178,26 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     Value::vector(
         steps
             .iter()
-            .map(|step| renamed(step).unwrap_or_else(|| step.clone())),
+            .map(|step| rename_step(step).unwrap_or_else(|| step.clone())),
     )
 }
 
 /// Restores the lowercase keywords and numeric keys in the steps of a transaction or a log
 /// operation. JSON can represent neither.
-fn with_keywords(f: &str, value: Value, has_numbers_as_keys: bool) -> Value {
-    let functions = ["txn", "send", "poll"];
-    let Some(steps) = value
-        .as_seq()
-        .filter(|_| functions.iter().any(|steps| steps.eq_ignore_ascii_case(f)))
-    else {
+fn with_keywords(f: &str, value: Value, has_numeric_keys: bool) -> Value {
+    let step_list_functions = ["txn", "send", "poll"];
+    let Some(steps) = value.as_seq().filter(|_| {
+        step_list_functions
+            .iter()
+            .any(|name| name.eq_ignore_ascii_case(f))
+    }) else {
         return value;
     };
     Value::vector(steps.iter().map(|step| match step.as_seq() {
         Some([Value::Str(function) | Value::Keyword(function), rest @ ..]) => {
             let function = function.trim().trim_start_matches(':').to_lowercase();
             let rest = rest.iter().map(|part| match part {
-                Value::Map(_) if has_numbers_as_keys => with_numeric_keys(part),
+                Value::Map(_) if has_numeric_keys => with_numeric_keys(part),
                 _ => part.clone(),
             });
             Value::vector([Value::keyword(function)].into_iter().chain(rest))
@@ -204,11 +208,16 @@ fn with_keywords(f: &str, value: Value, has_numbers_as_keys: bool) -> Value {
 
 /// Converts the keys in the result of a poll back to the numbers that the sends used.
 fn with_numeric_keys(logs: &Value) -> Value {
-    let number = |key: &Value| key.as_str().and_then(Value::integer);
+    let parse_number = |key: &Value| key.as_str().and_then(Value::integer);
     let entries = logs.as_map().into_iter().flatten();
     Value::Map(
         entries
-            .map(|(key, log)| (number(key).unwrap_or_else(|| key.clone()), log.clone()))
+            .map(|(key, log)| {
+                (
+                    parse_number(key).unwrap_or_else(|| key.clone()),
+                    log.clone(),
+                )
+            })
             .collect(),
     )
 }

@@ -35,11 +35,11 @@ pub use dialect::{Dialect, Order};
 pub use parse::encoding::{MAX_TEXT_BYTES, read_text};
 pub use parse::source::MAX_ENTRY_BYTES;
 pub(crate) use {
-    answer::{AnswerKind, mentions_outcome},
-    choice::{Choice, option, scoped_answer, spelling},
+    answer::{AnswerKind, mentioned_outcome},
+    choice::{CliOption, format_answer_option, format_option_value, option},
     field::Field,
-    infer::answers::{Answers, Payload},
-    time::Moment,
+    infer::answers::{Payload, ResponseClassifier},
+    time::Timestamp,
 };
 
 /// A placeholder for a missing index.
@@ -55,40 +55,40 @@ pub struct Transcript {
     /// The assumptions that were made, as sentences without a final period.
     notes: Vec<String>,
     /// A description of a problem that prevents any verdict.
-    pub(crate) obstacle: Option<String>,
+    pub(crate) fatal_problem: Option<String>,
     /// A message that asks the user to define an unrecognized response, and suggests options for
     /// doing so. Operations with that response are treated as indeterminate.
-    pub(crate) unresolved: Option<String>,
+    pub(crate) unknown_response_hint: Option<String>,
     /// The line of the first entry whose order had to be guessed, because operations began and
     /// ended at the same time.
     pub(crate) first_ambiguous_tie: Option<u32>,
     /// Whether the file has only completions, and therefore no real-time order.
     pub(crate) lacks_invocations: bool,
     /// Whether the file has any single-entry operation.
-    has_spans: bool,
+    has_single_entry_operations: bool,
     /// Whether any single-entry operation has an end time.
-    has_ends: bool,
+    has_end_times: bool,
     /// Whether the values come from an argument-only field, such as `args`, and so cannot be
     /// responses.
-    has_arguments: bool,
+    values_are_arguments: bool,
     /// Whether a field explicitly marks some operation as having found no value.
-    pub(crate) marks_not_found: bool,
+    pub(crate) has_explicit_not_found: bool,
     /// The interned name of the time field.
-    time_name: u32,
+    time_field_name: u32,
     /// For each `Field` variant, whether any additional field has that meaning.
-    meanings: [bool; field::FIELDS],
+    has_extra_field: [bool; field::FIELD_COUNT],
     pub(crate) dialect: Dialect,
     pub(crate) is_json: bool,
     /// Whether transaction steps may be named differently from Jepsen's.
     has_nonstandard_steps: bool,
-    times: time::Times,
+    time_normalizer: time::TimeNormalizer,
     /// The line numbers of the skipped maps, such as headers, that are not operations.
     skipped_lines: Vec<u32>,
     /// If the first skipped map contains a nested list of operations, the `jq` path to that list.
-    nested: Option<String>,
+    nested_entries_path: Option<String>,
     /// Caches of the values seen so far in the type field and the function field.
-    kinds: Vec<(Cell, Option<Kind>)>,
-    functions: Vec<(Cell, u32)>,
+    kind_cache: Vec<(Cell, Option<Kind>)>,
+    function_cache: Vec<(Cell, u32)>,
 }
 
 /// The invocation or the completion of an operation.
@@ -98,7 +98,7 @@ pub(crate) struct Entry {
     /// other value denotes the nemesis.
     pub process: Cell,
     pub value: Cell,
-    pub moment: Moment,
+    pub timestamp: Timestamp,
     /// The interned name of the function.
     pub function: u32,
     pub index: u32,
@@ -106,7 +106,7 @@ pub(crate) struct Entry {
     /// The position of this entry's first additional field in the transcript.
     extra: u32,
     /// An ID that links the invocation and the completion of a single-entry operation.
-    number: u32,
+    operation_id: u32,
     pub kind: Option<Kind>,
     /// Whether the file records only one value for the operation. That value may be either the
     /// argument or the response.
@@ -164,35 +164,39 @@ impl Transcript {
     /// Returns whether the file is in Jepsen's format, in which additional fields are only
     /// informational.
     pub(crate) fn is_jepsen_format(&self) -> bool {
-        !self.is_json && !self.has_spans
+        !self.is_json && !self.has_single_entry_operations
     }
 
     /// Returns whether any entry has an additional field with one of these meanings.
-    pub(crate) fn has(&self, meanings: &[Field]) -> bool {
-        meanings.iter().any(|field| self.meanings[*field as usize])
+    pub(crate) fn has_any_field(&self, meanings: &[Field]) -> bool {
+        meanings
+            .iter()
+            .any(|field| self.has_extra_field[*field as usize])
     }
 
     /// Returns the value of the additional field with this meaning.
-    pub(crate) fn field(&self, entry: &Entry, field: Field) -> Cell {
-        let position = self.position_of(entry, field);
+    pub(crate) fn field_value(&self, entry: &Entry, field: Field) -> Cell {
+        let position = self.field_position(entry, field);
         position.map_or(Cell::ABSENT, |position| self.extra[position].value)
     }
 
     /// Returns the name of the additional field with this meaning.
-    pub(crate) fn name_of(&self, entry: &Entry, field: Field) -> Option<&str> {
+    pub(crate) fn field_name_for(&self, entry: &Entry, field: Field) -> Option<&str> {
         Some(
             self.cells
-                .interned(self.extra[self.position_of(entry, field)?].name),
+                .interned(self.extra[self.field_position(entry, field)?].name),
         )
     }
 
-    fn position_of(&self, entry: &Entry, field: Field) -> Option<usize> {
-        let found = self.extra(entry).position(|it| it.field == field);
-        Some(found? + entry.extra as usize)
+    fn field_position(&self, entry: &Entry, field: Field) -> Option<usize> {
+        let offset = self
+            .extra_fields(entry)
+            .position(|extra_field| extra_field.field == field);
+        Some(offset? + entry.extra as usize)
     }
 
     /// Returns the additional fields of an entry.
-    fn extra(&self, entry: &Entry) -> impl Iterator<Item = &ExtraField> + Clone {
+    fn extra_fields(&self, entry: &Entry) -> impl Iterator<Item = &ExtraField> + Clone {
         let first = entry.extra;
         let fields = self.extra.get(first as usize..).unwrap_or_default();
         fields.iter().take_while(move |field| field.first == first)
@@ -200,10 +204,10 @@ impl Transcript {
 
     /// Stores the additional fields of an entry, and returns the position of the first, or
     /// `u32::MAX` if there are none.
-    fn add_extra(&mut self, fields: impl Iterator<Item = (ResolvedField, Cell)>) -> u32 {
+    fn push_extra_fields(&mut self, fields: impl Iterator<Item = (ResolvedField, Cell)>) -> u32 {
         let first = self.extra.len() as u32;
         for (ResolvedField { field, name, .. }, value) in fields {
-            self.meanings[field as usize] = true;
+            self.has_extra_field[field as usize] = true;
             self.extra.push(ExtraField {
                 first,
                 field,
@@ -211,9 +215,10 @@ impl Transcript {
                 value,
             });
         }
-        match self.extra.len() > first as usize {
-            true => first,
-            false => u32::MAX,
+        if self.extra.len() > first as usize {
+            first
+        } else {
+            u32::MAX
         }
     }
 }
@@ -224,7 +229,7 @@ impl From<&History> for Transcript {
         let mut transcript = Transcript::default();
         history
             .iter()
-            .for_each(|operation| transcript.add(operation));
+            .for_each(|operation| transcript.push_operation(operation));
         transcript.lacks_invocations = history.iter().all(|op| op.kind != Kind::Invoke);
         transcript
     }

@@ -12,21 +12,23 @@ use crate::history::Kind;
 ///
 /// If `are_clients_numbered` is false, nemesis entries cannot be identified yet, so an `info` entry
 /// without an invocation is allowed.
-pub(super) fn pairs(entries: &[Entry], are_numbered: bool) -> (Vec<u32>, bool) {
+pub(super) fn pairs(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
-    let mut open: HashMap<u64, u32> = HashMap::default();
+    let mut open_invocations: HashMap<u64, u32> = HashMap::default();
     let mut is_well_formed = true;
     for (entry, position) in entries.iter().zip(0..) {
-        if are_numbered && entry.client().is_none() {
+        if are_clients_numbered && entry.client().is_none() {
             continue;
         }
         if entry.kind == Some(Kind::Invoke) {
-            is_well_formed &= open.insert(entry.process.bits(), position).is_none();
-        } else if let Some(invocation) = open.remove(&entry.process.bits()) {
+            is_well_formed &= open_invocations
+                .insert(entry.process.bits(), position)
+                .is_none();
+        } else if let Some(invocation) = open_invocations.remove(&entry.process.bits()) {
             counterparts[position as usize] = invocation;
             counterparts[invocation as usize] = position;
         } else {
-            is_well_formed &= !are_numbered && entry.kind == Some(Kind::Info);
+            is_well_formed &= !are_clients_numbered && entry.kind == Some(Kind::Info);
         }
     }
     (counterparts, is_well_formed)
@@ -68,7 +70,7 @@ impl Transcript {
             let is_completion = |entry: &Entry| entry.kind != Some(Kind::Invoke);
             transcript.entries.sort_by_key(is_completion);
         }
-        transcript.number();
+        transcript.assign_indices();
         transcript
     }
 
@@ -83,9 +85,13 @@ impl Transcript {
                 entry.process = dedicated_client(position.min(counterparts[position] as usize));
             }
         }
-        let tied = transcript.entries.chunk_by_mut(|a, b| a.moment == b.moment);
-        tied.for_each(|tied| tied.sort_by_key(|entry| entry.kind != Some(Kind::Invoke)));
-        transcript.number();
+        let tied_entries = transcript
+            .entries
+            .chunk_by_mut(|a, b| a.timestamp == b.timestamp);
+        tied_entries.for_each(|tied_entries| {
+            tied_entries.sort_by_key(|entry| entry.kind != Some(Kind::Invoke))
+        });
+        transcript.assign_indices();
         transcript
     }
 }

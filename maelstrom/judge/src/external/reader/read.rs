@@ -28,8 +28,8 @@ impl Transcript {
     /// Returns the errors of [`Transcript::read_file`], or an error if the dialect names a field
     /// that no entry has.
     pub fn read_file_in(dialect: &Dialect, path: &Path) -> Result<Transcript> {
-        let read = || Transcript::of_table(dialect, source::parse_file(path)?);
-        read().with_context(|| format!("history {}", path.display()))
+        let read_transcript = || Transcript::from_table(dialect, source::parse_file(path)?);
+        read_transcript().with_context(|| format!("history {}", path.display()))
     }
 
     /// Reads operations from Jepsen's EDN or from JSON, plain or gzipped, with any of the usual
@@ -39,8 +39,8 @@ impl Transcript {
     ///
     /// Returns an error if the content is not a history, or a line cannot be parsed. The error
     /// names the line and the expected input.
-    pub fn read(from: impl Read) -> Result<Transcript> {
-        Transcript::read_in(&Dialect::default(), from)
+    pub fn read(input: impl Read) -> Result<Transcript> {
+        Transcript::read_in(&Dialect::default(), input)
     }
 
     /// Reads operations, interpreting their fields and responses according to a dialect.
@@ -49,49 +49,49 @@ impl Transcript {
     ///
     /// Returns the errors of [`Transcript::read`], or an error if the dialect names a field that no
     /// entry has.
-    pub fn read_in(dialect: &Dialect, from: impl Read) -> Result<Transcript> {
-        Transcript::read_as(dialect, None, &mut *encoding::stream(from)?)
+    pub fn read_in(dialect: &Dialect, input: impl Read) -> Result<Transcript> {
+        Transcript::read_as(dialect, None, &mut *encoding::decoding_reader(input)?)
     }
 
     /// Reads operations from text. Detects the notation if `notation` is `None`.
     pub(in crate::external) fn read_as(
         dialect: &Dialect,
         notation: Option<Notation>,
-        from: &mut dyn Read,
+        input: &mut dyn Read,
     ) -> Result<Transcript> {
-        Transcript::of_table(dialect, source::parse(notation, from)?)
+        Transcript::from_table(dialect, source::parse(notation, input)?)
     }
 
     /// Infers the dialect and applies it. Each round of inference sees the results of the previous
     /// rounds.
-    pub(super) fn of_table(given: &Dialect, table: Table) -> Result<Transcript> {
-        let dialect = infer::fields(&table, given);
-        let mut transcript = apply::entries(table, dialect)?;
+    pub(super) fn from_table(user_dialect: &Dialect, table: Table) -> Result<Transcript> {
+        let dialect = infer::infer_dialect(&table, user_dialect);
+        let mut transcript = apply::build_transcript(table, dialect)?;
 
         transcript.infer_order_by_index();
         transcript.apply_order_by_index()?;
-        transcript.processes()?;
+        transcript.assign_processes()?;
 
         transcript.infer_order_by_time();
         transcript.apply_order_by_time()?;
-        transcript.complete()?;
+        transcript.fill_in_and_filter()?;
 
-        if transcript.has(&[Field::Answer]) {
+        if transcript.has_any_field(&[Field::Answer]) {
             let (counterparts, _) = transcript.pairs();
             transcript.infer_statuses_in_answers(&counterparts);
             transcript.apply_answers(&counterparts);
         }
         transcript.resolve_outcomes();
-        transcript.number();
+        transcript.assign_indices();
         Ok(transcript)
     }
 
     /// Infers the meanings of statuses, flags and errors, and sets the outcomes accordingly.
     pub(super) fn resolve_outcomes(&mut self) {
-        use Field::{Condition, Error, Failure, Found, Open, Status, Success};
+        use Field::{Condition, Error, Failure, Found, Indeterminate, Status, Success};
         let are_errors_informational = self.is_jepsen_format();
-        if self.has(&[Status, Success, Condition, Failure, Open, Found])
-            || (self.has(&[Error]) && !are_errors_informational)
+        if self.has_any_field(&[Status, Success, Condition, Failure, Indeterminate, Found])
+            || (self.has_any_field(&[Error]) && !are_errors_informational)
         {
             let signals = self.infer_signals();
             self.apply_signals(&signals);

@@ -20,7 +20,7 @@ fn read(text: &str) -> Result<History> {
     read_bytes(text.as_bytes().to_vec())
 }
 
-fn lines(history: &History) -> String {
+fn to_edn_lines(history: &History) -> String {
     history.to_lines(Operation::edn_line)
 }
 
@@ -30,7 +30,7 @@ fn error_message(text: &str) -> String {
 }
 
 #[test]
-fn layout_and_notation_of_a_history_make_no_difference() {
+fn parsing_ignores_layout_and_notation() {
     let objects = JSON.trim().replace('\n', ",");
     for text in [
         EDN.to_owned(),
@@ -57,14 +57,14 @@ fn layout_and_notation_of_a_history_make_no_difference() {
         JSON.replace("\"process\": 0", "\"process\": 0.0"),
     ] {
         let history = read(&text).unwrap_or_else(|error| panic!("{text}\n{error:#}"));
-        assert_eq!(lines(&history), EDN, "{text}");
+        assert_eq!(to_edn_lines(&history), EDN, "{text}");
     }
 }
 
 #[test]
-fn encoding_and_compression_make_no_difference() {
-    let utf16 = |to_bytes: fn(u16) -> [u8; 2], mark: &str| -> Vec<u8> {
-        let text = format!("{mark}{EDN}");
+fn parsing_ignores_encoding_and_compression() {
+    let utf16 = |to_bytes: fn(u16) -> [u8; 2], bom: &str| -> Vec<u8> {
+        let text = format!("{bom}{EDN}");
         text.encode_utf16().flat_map(to_bytes).collect()
     };
     let gzipped = |bytes: &[u8]| {
@@ -81,12 +81,12 @@ fn encoding_and_compression_make_no_difference() {
         gzipped(EDN.as_bytes()),
         gzipped(&utf16(u16::to_le_bytes, "\u{feff}")),
     ] {
-        assert_eq!(lines(&read_bytes(bytes).unwrap()), EDN);
+        assert_eq!(to_edn_lines(&read_bytes(bytes).unwrap()), EDN);
     }
 }
 
 #[test]
-fn unsupported_encoding_is_rejected_with_the_cause() {
+fn unsupported_encoding_error_states_the_cause() {
     let history_followed_by = |bytes: &[u8]| [EDN.as_bytes(), bytes].concat();
     for (bytes, cause) in [
         (
@@ -108,7 +108,7 @@ fn unsupported_encoding_is_rejected_with_the_cause() {
 }
 
 #[test]
-fn non_history_is_rejected_with_the_supported_formats() {
+fn non_history_error_lists_supported_formats() {
     for text in [
         "INFO [2026-12-18 17:52:02,100] jepsen worker 0 - jepsen.util 0 :invoke :read nil",
         "index,time,type,process,f,value\n0,0,invoke,0,read,\n",
@@ -126,7 +126,7 @@ fn non_history_is_rejected_with_the_supported_formats() {
 }
 
 #[test]
-fn unreadable_history_is_rejected_with_advice() {
+fn unreadable_history_error_suggests_a_fix() {
     for (text, advice) in [
         (
             r#"{"run": {"history": [{"f": "read"}]}}"#,
@@ -153,7 +153,7 @@ fn unreadable_history_is_rejected_with_advice() {
 }
 
 #[test]
-fn malformed_entry_is_rejected_with_its_line_number() {
+fn malformed_entry_error_includes_line_number() {
     let json = "{\"type\": \"ok\", \"process\": 0, \"f\": \"read\", \"value\": 1}";
     for (text, line, cause) in [
         (format!("{EDN}\n{{:type :ok, :process 0"), 4, "expected '}'"),
@@ -205,13 +205,13 @@ fn completion_inherits_omitted_fields_from_its_invocation() {
 }
 
 #[test]
-fn result_field_stays_separate_if_the_entry_also_has_a_value() {
+fn result_field_does_not_replace_existing_value() {
     let text = "{:type :invoke, :process 3, :f :write, :value 5} {:type :ok, :process 3, :value 5, :result 9}
                 {:type :invoke, :process 3, :f :read} {:type :ok, :process 3, :result 5}";
     let history = read(text).unwrap();
-    let entry = |at| {
+    let entry = |index| {
         history
-            .get(at)
+            .get(index)
             .map(|op| (op.value.clone(), op.extra.clone()))
     };
     assert_eq!(
@@ -238,8 +238,8 @@ fn omitted_processes_are_inferred_from_open_invocations() {
         error.contains("needs a :process") && error.contains("several"),
         "{error}"
     );
-    let partly = "{:type :invoke, :f :read, :process 1} {:type :ok, :f :read, :value 5}";
-    assert!(error_message(partly).contains("others here have one"));
+    let partly_missing = "{:type :invoke, :f :read, :process 1} {:type :ok, :f :read, :value 5}";
+    assert!(error_message(partly_missing).contains("others here have one"));
 }
 
 #[test]
@@ -254,21 +254,22 @@ fn named_processes_are_numbered() {
     assert_eq!(processes, ["0", "1", "0", ":nemesis"]);
     // If some processes have numbers, a named process is a client only if it successfully calls the
     // same function as a numbered process.
-    let mixed = format!("{text} {{:type :invoke, :f :read, :process 0}}");
-    let history = read(&mixed).unwrap();
+    let mixed_text = format!("{text} {{:type :invoke, :f :read, :process 0}}");
+    let history = read(&mixed_text).unwrap();
     assert_eq!(history.clients().count(), 3);
-    let other = read(&mixed.replace(":f :read, :process 0", ":f :write, :process 0")).unwrap();
-    assert_eq!(other.clients().count(), 1);
+    let disjoint_history =
+        read(&mixed_text.replace(":f :read, :process 0", ":f :write, :process 0")).unwrap();
+    assert_eq!(disjoint_history.clients().count(), 1);
 }
 
 #[test]
 fn shuffled_entries_are_sorted_by_index() {
     let mut shuffled: Vec<&str> = EDN.lines().rev().collect();
-    assert_eq!(lines(&read(&shuffled.concat()).unwrap()), EDN);
+    assert_eq!(to_edn_lines(&read(&shuffled.concat()).unwrap()), EDN);
     // If a file contains two histories, its indices repeat, so the entries are numbered in file order.
     shuffled.extend(EDN.lines());
-    let twice = read(&[EDN, EDN].concat()).unwrap();
-    let indices: Vec<_> = twice.iter().map(|op| op.index).collect();
+    let doubled_history = read(&[EDN, EDN].concat()).unwrap();
+    let indices: Vec<_> = doubled_history.iter().map(|op| op.index).collect();
     assert_eq!(indices, [0, 1, 2, 3]);
 }
 
@@ -307,11 +308,11 @@ fn unix_timestamps_become_relative_to_the_first_entry() {
 }
 
 #[test]
-fn polls_in_json_have_the_keys_of_the_sends() {
+fn json_poll_keys_match_send_key_type() {
     let text = r#"{"type": "ok", "process": 0, "f": "send", "value": [["send", 9, [0, 1]]]}
                   {"type": "ok", "process": 0, "f": "poll", "value": [["poll", {"9": [[0, 1]]}]]}"#;
     let history = read(text).unwrap();
-    let value = |at| history.get(at).unwrap().value.to_string();
+    let value = |index| history.get(index).unwrap().value.to_string();
     assert_eq!(value(0), "[[:send 9 [0 1]]]");
     assert_eq!(value(1), "[[:poll {9 [[0 1]]}]]");
     let strings = read(&text.replace("9, ", "\"9\", ")).unwrap();
@@ -322,26 +323,29 @@ fn polls_in_json_have_the_keys_of_the_sends() {
 }
 
 #[test]
-fn keys_may_be_in_a_field_or_missing() {
-    let keyed = |text: &str| {
+fn with_keys_uses_key_field_or_default_key() {
+    let keyed_values = |text: &str| {
         let history = crate::notation::history(text).with_keys()?;
         Some(Value::vector(history.iter().map(|op| op.value.clone())).to_string())
     };
     let register =
         "0 invoke write 1\n0 ok write 1\n1 invoke cas [1 2]\n0 invoke read nil\n0 ok read 2";
     assert_eq!(
-        keyed(register).unwrap(),
+        keyed_values(register).unwrap(),
         "[[:register 1] [:register 1] [:register [1 2]] [:register nil] [:register 2]]"
     );
     let fields = "0 invoke put 1 :key \"x\"\n0 ok put nil\n1 invoke get nil :key \"y\"";
-    assert_eq!(keyed(fields).unwrap(), r#"[["x" 1] ["x" nil] ["y" nil]]"#);
+    assert_eq!(
+        keyed_values(fields).unwrap(),
+        r#"[["x" 1] ["x" nil] ["y" nil]]"#
+    );
     for keys in [
         "0 invoke write [1 2]",
         "0 invoke cas [0 [1 2]]",
         "0 invoke read nil\n1 invoke read [3 nil]",
         "",
     ] {
-        assert_eq!(keyed(keys), None, "{keys}");
+        assert_eq!(keyed_values(keys), None, "{keys}");
     }
 }
 
@@ -365,38 +369,47 @@ fn parallel_parsing_matches_sequential_parsing() {
     let path = directory.path().join("history.jsonl");
     let text = long_history();
     std::fs::write(&path, &text).unwrap();
-    let halves = halves::read(&path, 0).unwrap().expect("it has two halves");
-    let halves = super::Transcript::of_table(&Dialect::default(), halves).unwrap();
-    assert!(halves.to_history() == read(&text).unwrap());
-    assert_eq!(halves.entries[150].line, 151);
+    let table = halves::parse_in_parallel(&path, 0)
+        .unwrap()
+        .expect("it has two halves");
+    let transcript = super::Transcript::from_table(&Dialect::default(), table).unwrap();
+    assert!(transcript.to_history() == read(&text).unwrap());
+    assert_eq!(transcript.entries[150].line, 151);
 
     // A file that cannot be split falls back to sequential parsing.
-    for other in [
+    for unsplittable_text in [
         text.replace('\n', " "),
         format!("{{\"events\": [\n{}]}}", text.replace("}\n", "},\n")),
         text.replace("\"k3\"", "k3"),
     ] {
-        std::fs::write(&path, &other).unwrap();
-        assert!(halves::read(&path, 0).unwrap().is_none());
+        std::fs::write(&path, &unsplittable_text).unwrap();
+        assert!(halves::parse_in_parallel(&path, 0).unwrap().is_none());
     }
 }
 
 #[test]
-fn entry_longer_than_a_chunk_is_read_completely() {
+fn multi_chunk_entry_is_parsed() {
     let value = "7 ".repeat(1 << 20);
     let text = format!(
         "{{:type :invoke, :process 0, :f :write, :value [{value}]}}\n{{:type :ok, :process 0}}"
     );
     let history = read(&text).unwrap();
-    let length = |at| history.get(at).unwrap().value.as_seq().map(<[Value]>::len);
+    let length = |index| {
+        history
+            .get(index)
+            .unwrap()
+            .value
+            .as_seq()
+            .map(<[Value]>::len)
+    };
     assert_eq!([length(0), length(1)], [Some(1 << 20); 2]);
 }
 
 #[test]
-fn endless_entry_is_rejected_at_the_size_limit() {
+fn unterminated_entry_is_rejected_at_size_limit() {
     let start = format!("{EDN}{{:value [1 2}} ");
-    let endless = std::io::Read::chain(start.as_bytes(), std::io::repeat(b'x'));
-    let error = format!("{:#}", super::Transcript::read(endless).unwrap_err());
+    let endless_input = std::io::Read::chain(start.as_bytes(), std::io::repeat(b'x'));
+    let error = format!("{:#}", super::Transcript::read(endless_input).unwrap_err());
     assert!(
         error.starts_with("line 3: no entry ends within 64 MiB")
             && error.contains("closing bracket"),
@@ -405,12 +418,12 @@ fn endless_entry_is_rejected_at_the_size_limit() {
 }
 
 #[test]
-fn deep_nesting_and_runs_of_discards_are_rejected() {
-    for unit in ["#_", "#_ [", "[", "{:a ", "#tag "] {
-        let value = unit.repeat(100_000);
+fn excessive_nesting_is_rejected() {
+    for opener in ["#_", "#_ [", "[", "{:a ", "#tag "] {
+        let value = opener.repeat(100_000);
         // Use a thread with a large stack, because unoptimized frames would overflow a test thread's stack.
-        let reader = std::thread::Builder::new().stack_size(64 << 20);
-        let errors = reader.spawn(move || {
+        let builder = std::thread::Builder::new().stack_size(64 << 20);
+        let errors = builder.spawn(move || {
             [
                 error_message(&format!("{EDN}{{:f :read :value {value}")),
                 crate::edn::parse(&value).unwrap_err().to_string(),
@@ -419,7 +432,7 @@ fn deep_nesting_and_runs_of_discards_are_rejected() {
         for error in errors.unwrap().join().unwrap() {
             assert!(
                 error.contains("nested more than 512 deep"),
-                "{unit}: {error}"
+                "{opener}: {error}"
             );
         }
     }

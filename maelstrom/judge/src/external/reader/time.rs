@@ -1,7 +1,7 @@
 //! Parses timestamps and durations in any unit, and normalizes them to nanoseconds.
 
 use super::Entry;
-use super::field::UNITS;
+use super::field::TIME_UNITS;
 use crate::edn::{Cell, Cells, Instant, Value, look_up, nanoseconds_of_day};
 
 /// Pairs of a threshold and a unit in nanoseconds. A unitless time at or above a threshold is
@@ -12,27 +12,27 @@ const UNIX_TIME_UNITS: [(i64, i64); 3] = [
     (100_000_000_000, 1_000_000),
 ];
 
-const SECOND: i64 = 1_000_000_000;
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
-/// The maximum number of seconds that fits in a [`Moment`]. As a Unix timestamp, this value falls
+/// The maximum number of seconds that fits in a [`Timestamp`]. As a Unix timestamp, this value falls
 /// in the year 2096.
-const SECONDS_MAX: f64 = 4e9;
+const MAX_SECONDS: f64 = 4e9;
 
 /// Times at or above this value mean "never". Unix timestamps in nanoseconds reach this value in
 /// the year 2115.
-const NEVER: f64 = 4.6e18;
+const NEVER_THRESHOLD: f64 = 4.6e18;
 
 /// The time of an entry, in nanoseconds. While a file is being read, the lowest bit records whether the
 /// number had a fractional part. Fractional times determine the unit of the integer times in the same
 /// file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Moment(i64);
+pub(crate) struct Timestamp(i64);
 
-impl Moment {
-    pub const NONE: Moment = Moment(i64::MIN);
+impl Timestamp {
+    pub const NONE: Timestamp = Timestamp(i64::MIN);
 
     pub fn is_none(self) -> bool {
-        self == Moment::NONE
+        self == Timestamp::NONE
     }
 
     /// Returns the nanoseconds since the start of the run, or 0 if the time is unknown or precedes
@@ -41,14 +41,14 @@ impl Moment {
         self.0.max(0) as u64
     }
 
-    pub fn of(nanoseconds: u64) -> Moment {
-        Moment(i64::try_from(nanoseconds).unwrap_or(i64::MAX))
+    pub fn from_nanos(nanoseconds: u64) -> Timestamp {
+        Timestamp(i64::try_from(nanoseconds).unwrap_or(i64::MAX))
     }
 }
 
 /// A time or a duration as it is written in a file.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Stamp {
+pub(super) struct RawTime {
     number: Number,
     /// The unit in nanoseconds, if the field name or the value specifies it.
     unit: Option<i64>,
@@ -56,96 +56,104 @@ pub(super) struct Stamp {
 
 #[derive(Clone, Copy, Debug)]
 enum Number {
-    Whole(i64),
-    Fraction(f64),
+    Integer(i64),
+    Float(f64),
 }
 
-impl Stamp {
+impl RawTime {
     /// Parses a number with an optional unit, a date, a time of day, or Rust's format of seconds
     /// and nanoseconds.
-    pub fn of(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<Stamp> {
+    pub fn parse(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<RawTime> {
         let Some(n) = cell.as_int() else {
-            return Stamp::of_value(&cells.value(cell), unit);
+            return RawTime::from_value(&cells.value(cell), unit);
         };
-        let number = Number::Whole(n);
-        Some(Stamp { number, unit })
+        let number = Number::Integer(n);
+        Some(RawTime { number, unit })
     }
 
-    fn of_value(value: &Value, unit: Option<i64>) -> Option<Stamp> {
+    fn from_value(value: &Value, unit: Option<i64>) -> Option<RawTime> {
         let text = match value {
             Value::Tagged(tagged) => tagged.1.as_str(),
             value => value.as_name(),
         };
         let text = text.unwrap_or_default().trim();
         let number = |text: &str| {
-            let whole = value.as_int().or(text.parse().ok()).map(Number::Whole);
-            let fraction = value.as_number().or(text.parse().ok());
-            whole.or(fraction.filter(|x| !x.is_nan()).map(Number::Fraction))
+            let integer = value.as_int().or(text.parse().ok()).map(Number::Integer);
+            let float = value.as_number().or(text.parse().ok());
+            integer.or(float.filter(|x| !x.is_nan()).map(Number::Float))
         };
         if let Some(number) = number(text) {
-            return Some(Stamp { number, unit });
+            return Some(RawTime { number, unit });
         }
         let (digits, unit) = text.split_at(text.trim_end_matches(char::is_alphabetic).len());
-        if let (Some(number), unit @ Some(_)) = (number(digits.trim()), look_up(&UNITS, unit)) {
-            return Some(Stamp { number, unit });
+        if let (Some(number), unit @ Some(_)) = (number(digits.trim()), look_up(&TIME_UNITS, unit))
+        {
+            return Some(RawTime { number, unit });
         }
-        let part = |names| Some(i128::from(value.fields(names).next()?.as_int()?));
+        let integer_field = |names| Some(i128::from(value.fields(names).next()?.as_int()?));
         let from_seconds_and_nanos = || {
-            let seconds = part("secs seconds secs_since_epoch")?;
-            Some(seconds * i128::from(SECOND) + part("nanos nanos_since_epoch").unwrap_or(0))
+            let seconds = integer_field("secs seconds secs_since_epoch")?;
+            Some(
+                seconds * i128::from(NANOS_PER_SECOND)
+                    + integer_field("nanos nanos_since_epoch").unwrap_or(0),
+            )
         };
         let time_of_day = || nanoseconds_of_day(text).filter(|_| text.contains(':'));
         // Go's logger writes dates with slashes, and Go's `time.Time` prints the zone name after
         // the offset.
         let date = text.trim_end_matches(" UTC").replace('/', "-");
-        let date = Instant::parse(&date).map(|moment| moment.0);
+        let date = Instant::parse(&date).map(|instant| instant.0);
         let nanos = date.or_else(time_of_day).or_else(from_seconds_and_nanos)?;
-        Some(Stamp {
-            number: Number::Whole(nanos.clamp(i64::MIN.into(), i64::MAX.into()) as i64),
+        Some(RawTime {
+            number: Number::Integer(nanos.clamp(i64::MIN.into(), i64::MAX.into()) as i64),
             unit: Some(1),
         })
     }
 
     pub fn as_float(self) -> f64 {
         match self.number {
-            Number::Whole(n) => n as f64,
-            Number::Fraction(x) => x,
+            Number::Integer(n) => n as f64,
+            Number::Float(x) => x,
         }
     }
 
     /// Returns whether this end time is a placeholder (0, -1 or the maximum integer) for an
     /// operation that never completed. `start` is the operation's start time.
-    pub fn means_never(self, start: Stamp) -> bool {
+    pub fn is_missing_end_placeholder(self, start: RawTime) -> bool {
         let end = self.as_float();
-        end >= NEVER || (end <= 0.0 && end < start.as_float())
+        end >= NEVER_THRESHOLD || (end <= 0.0 && end < start.as_float())
     }
 
     /// Adds a duration if `sign` is 1, or subtracts it if `sign` is -1. Returns `None` if only one
     /// of the two units is known.
-    pub fn shifted(self, duration: Stamp, sign: i64) -> Option<Stamp> {
+    pub fn shifted(self, duration: RawTime, sign: i64) -> Option<RawTime> {
         let guessed_time_unit = match self.as_float() {
-            1e9..SECONDS_MAX => Some(SECOND),
+            1e9..MAX_SECONDS => Some(NANOS_PER_SECOND),
             time => unix_time_unit(time as i64),
         };
-        let (unit, other) = match (self.unit, duration.unit) {
+        let (unit, duration_unit) = match (self.unit, duration.unit) {
             (None, None) => (1, 1),
-            (unit, other) => (unit.or(guessed_time_unit)?, other?),
+            (unit, duration_unit) => (unit.or(guessed_time_unit)?, duration_unit?),
         };
         // Round the duration up, because a longer operation imposes fewer constraints.
-        let steps = duration.as_float() * other as f64 / unit as f64;
+        let duration_in_time_units = duration.as_float() * duration_unit as f64 / unit as f64;
         let number = match self.number {
-            Number::Whole(n) if duration.unit.is_some() || steps.fract() == 0.0 => {
-                Number::Whole(n.saturating_add((steps.ceil() as i64).saturating_mul(sign)))
+            Number::Integer(n)
+                if duration.unit.is_some() || duration_in_time_units.fract() == 0.0 =>
+            {
+                Number::Integer(
+                    n.saturating_add((duration_in_time_units.ceil() as i64).saturating_mul(sign)),
+                )
             }
-            _ => Number::Fraction(self.as_float() + sign as f64 * steps),
+            _ => Number::Float(self.as_float() + sign as f64 * duration_in_time_units),
         };
-        Some(Stamp { number, ..self })
+        Some(RawTime { number, ..self })
     }
 }
 
 /// Collects evidence about the unit of a file's times, and normalizes the times.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Times {
+pub(super) struct TimeNormalizer {
     /// Whether a field name or a date specifies the unit.
     has_unit: bool,
     /// If any time has a fractional part, the unit of all times, in nanoseconds. The unit is
@@ -153,58 +161,63 @@ pub(super) struct Times {
     fraction_unit: Option<i64>,
 }
 
-impl Times {
-    pub fn moment(&mut self, stamp: Stamp) -> Moment {
-        match stamp.number {
-            Number::Whole(n) => self.whole(n, stamp.unit),
-            Number::Fraction(x) => self.float(x, stamp.unit),
+impl TimeNormalizer {
+    pub fn make_timestamp(&mut self, raw_time: RawTime) -> Timestamp {
+        match raw_time.number {
+            Number::Integer(n) => self.integer_timestamp(n, raw_time.unit),
+            Number::Float(x) => self.float_timestamp(x, raw_time.unit),
         }
     }
 
-    fn whole(&mut self, n: i64, unit: Option<i64>) -> Moment {
+    fn integer_timestamp(&mut self, n: i64, unit: Option<i64>) -> Timestamp {
         self.has_unit |= unit.is_some();
-        Moment(n.saturating_mul(unit.unwrap_or(1)).saturating_mul(2))
+        Timestamp(n.saturating_mul(unit.unwrap_or(1)).saturating_mul(2))
     }
 
-    fn float(&mut self, x: f64, unit: Option<i64>) -> Moment {
+    fn float_timestamp(&mut self, x: f64, unit: Option<i64>) -> Timestamp {
         if unit.is_none() && x.fract() == 0.0 {
-            return self.whole(x as i64, None);
+            return self.integer_timestamp(x as i64, None);
         }
         self.has_unit |= unit.is_some();
         let guessed_unit = unix_time_unit(x as i64).unwrap_or(1_000);
-        let guessed_unit = if x < SECONDS_MAX {
-            SECOND
+        let guessed_unit = if x < MAX_SECONDS {
+            NANOS_PER_SECOND
         } else {
             guessed_unit
         };
         let unit = unit.unwrap_or_else(|| *self.fraction_unit.get_or_insert(guessed_unit));
-        Moment(((x * unit as f64) as i64).saturating_mul(2) | 1)
+        Timestamp(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
     /// Converts all times to nanoseconds since the start of the run. If the times are Unix
     /// timestamps, the run starts at the earliest one.
     pub fn finalize(self, entries: &mut [Entry]) {
-        let mut first = i64::MAX;
-        for moment in known_moments(entries) {
-            let (n, is_float) = (moment.0 >> 1, moment.0 & 1 == 1);
+        let mut earliest = i64::MAX;
+        for timestamp in known_timestamps(entries) {
+            let (n, is_float) = (timestamp.0 >> 1, timestamp.0 & 1 == 1);
             let unit = self.fraction_unit.filter(|_| !is_float && !self.has_unit);
-            moment.0 = n.saturating_mul(unit.unwrap_or(1));
-            first = first.min(moment.0);
+            timestamp.0 = n.saturating_mul(unit.unwrap_or(1));
+            earliest = earliest.min(timestamp.0);
         }
-        let is_known = self.has_unit || self.fraction_unit.is_some();
-        if let Some(unit) = unix_time_unit(first) {
-            let unit = if is_known { 1 } else { unit };
-            known_moments(entries)
-                .for_each(|moment| moment.0 = (moment.0 - first).saturating_mul(unit));
+        let is_unit_known = self.has_unit || self.fraction_unit.is_some();
+        if let Some(unit) = unix_time_unit(earliest) {
+            let unit = if is_unit_known { 1 } else { unit };
+            known_timestamps(entries)
+                .for_each(|timestamp| timestamp.0 = (timestamp.0 - earliest).saturating_mul(unit));
         }
     }
 }
 
 fn unix_time_unit(time: i64) -> Option<i64> {
-    Some(UNIX_TIME_UNITS.iter().find(|(from, _)| time >= *from)?.1)
+    Some(
+        UNIX_TIME_UNITS
+            .iter()
+            .find(|(threshold, _)| time >= *threshold)?
+            .1,
+    )
 }
 
-fn known_moments(entries: &mut [Entry]) -> impl Iterator<Item = &mut Moment> {
-    let moments = entries.iter_mut().map(|entry| &mut entry.moment);
-    moments.filter(|moment| !moment.is_none())
+fn known_timestamps(entries: &mut [Entry]) -> impl Iterator<Item = &mut Timestamp> {
+    let timestamps = entries.iter_mut().map(|entry| &mut entry.timestamp);
+    timestamps.filter(|timestamp| !timestamp.is_none())
 }

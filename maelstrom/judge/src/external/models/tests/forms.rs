@@ -30,21 +30,21 @@ fn cases() -> Vec<Case> {
         .iter()
         .flat_map(|file| file.lines().skip_while(|line| !line.starts_with("| ")))
     {
-        let Some(head) = line.strip_prefix("| ") else {
+        let Some(header) = line.strip_prefix("| ") else {
             if let Some(case) = cases.last_mut() {
                 case.text += line;
                 case.text += "\n";
             }
             continue;
         };
-        let columns: Vec<&str> = head.split('|').map(str::trim).collect();
+        let columns: Vec<&str> = header.split('|').map(str::trim).collect();
         let [name, model, option_list, verdict, ref expected_text @ ..] = columns[..] else {
             panic!("a case has a name, a model, options and a verdict, not {line:?}");
         };
         let (mut options, mut dialect) = (Options::default(), Dialect::default());
         for option in option_list.split_terminator(", ") {
             let (option, value) = option.split_once(' ').unwrap_or((option, ""));
-            set(option, value, &mut options, &mut dialect);
+            apply_option(option, value, &mut options, &mut dialect);
         }
         cases.push(Case {
             name: name.to_owned(),
@@ -60,9 +60,9 @@ fn cases() -> Vec<Case> {
 }
 
 /// Applies an option of `eddy check`, given by its name without the leading `--`.
-fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Dialect) {
+fn apply_option(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Dialect) {
     match (option, value, value.split_once('=')) {
-        ("initial", ..) => options.initial = initial(value),
+        ("initial", ..) => options.initial = parse_initial_value(value),
         ("consistency", ..) => options.consistency.push(value.to_owned()),
         ("overdrafts", ..) => options.overdrafts = true,
         ("strict-nil", ..) => options.strict_nil = true,
@@ -87,7 +87,7 @@ fn set(option: &str, value: &str, options: &mut Options<'_>, dialect: &mut Diale
 }
 
 #[test]
-fn printed_dialect_gives_the_same_verdict_without_inference() {
+fn printed_options_reproduce_verdict_in_strict_mode() {
     let mut failures = Vec::new();
     for case in cases().into_iter().filter(|case| !case.options.strict) {
         let transcript = Transcript::read_in(&case.dialect, case.text.as_bytes()).unwrap();
@@ -96,7 +96,7 @@ fn printed_dialect_gives_the_same_verdict_without_inference() {
         options.strict = true;
         for option in &printed_options {
             let (option, value) = option[2..].split_once(' ').unwrap_or((&option[2..], ""));
-            set(option, value.trim_matches('\''), &mut options, &mut dialect);
+            apply_option(option, value.trim_matches('\''), &mut options, &mut dialect);
         }
         let outcome = Transcript::read_in(&dialect, case.text.as_bytes())
             .map(|transcript| case.model.check_transcript(&transcript, &options))
@@ -115,7 +115,7 @@ fn printed_dialect_gives_the_same_verdict_without_inference() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-fn initial(value: &str) -> Value {
+fn parse_initial_value(value: &str) -> Value {
     match edn::parse(value) {
         Ok(Value::Symbol(_)) | Err(_) => value.into(),
         Ok(value) => value,
@@ -123,7 +123,7 @@ fn initial(value: &str) -> Value {
 }
 
 #[test]
-fn histories_of_other_tools_get_the_right_verdict() {
+fn third_party_formats_get_expected_verdicts() {
     let failures: Vec<String> = cases()
         .into_iter()
         .filter_map(|mut case| {
@@ -143,7 +143,7 @@ fn histories_of_other_tools_get_the_right_verdict() {
 }
 
 /// Returns the remarks on a history.
-fn notes(model: &str, text: &str, options: &Options<'_>) -> String {
+fn remarks_for(model: &str, text: &str, options: &Options<'_>) -> String {
     let transcript = Transcript::read(text.as_bytes()).expect(text);
     let analysis = find(model)
         .expect(model)
@@ -152,7 +152,7 @@ fn notes(model: &str, text: &str, options: &Options<'_>) -> String {
 }
 
 #[test]
-fn each_assumption_is_reported_with_the_option_that_overrides_it() {
+fn assumption_notes_name_the_overriding_option() {
     for (model, text, option) in [
         (
             "register",
@@ -192,7 +192,7 @@ fn each_assumption_is_reported_with_the_option_that_overrides_it() {
             "line 1 is not an operation",
         ),
     ] {
-        let notes = notes(model, text, &Options::default());
+        let notes = remarks_for(model, text, &Options::default());
         assert!(notes.contains(option), "{text}\n{notes}");
     }
 }
@@ -218,7 +218,7 @@ fn keys_option_resolves_an_ambiguous_history() {
 }
 
 #[test]
-fn explanation_includes_the_decisive_values() {
+fn explanation_includes_conflicting_values() {
     for (model, values, expected) in [
         ("counter", &[":f :incr :result 1"; 2][..], "add 1 → 1"),
         (
@@ -237,8 +237,9 @@ fn explanation_includes_the_decisive_values() {
         ),
     ] {
         let entries = (1..).zip(values);
-        let entries =
-            entries.map(|(at, fields)| format!("{{:process 0 :start {at}1 :end {at}2 {fields}}}"));
+        let entries = entries.map(|(position, fields)| {
+            format!("{{:process 0 :start {position}1 :end {position}2 {fields}}}")
+        });
         let text = entries.collect::<String>();
         let transcript = Transcript::read(text.as_bytes()).unwrap();
         let analysis = find(model)

@@ -30,7 +30,7 @@ fn check(model: &str, operations: &str, options: &Options<'_>) -> Box<dyn Analys
 }
 
 #[test]
-fn each_model_rejects_a_violation_and_accepts_a_similar_valid_history() {
+fn models_distinguish_valid_from_invalid_histories() {
     for (model, invalid, valid) in [
         (
             "register",
@@ -148,7 +148,7 @@ fn each_model_rejects_a_violation_and_accepts_a_similar_valid_history() {
 }
 
 #[test]
-fn models_and_operations_are_found_by_their_aliases() {
+fn model_and_operation_aliases_are_resolved() {
     for (model, operations) in [
         ("FIFO_Queue", "enq 1; push 2; Poll nil -> 2"),
         ("lin-kv", "put 1; get nil -> 2"),
@@ -178,7 +178,7 @@ fn models_and_operations_are_found_by_their_aliases() {
 }
 
 #[test]
-fn history_of_another_model_gets_no_verdict() {
+fn uncheckable_history_gets_unknown_verdict() {
     let analysis = check("queue", "enqueue 1; lock", &Options::default());
     assert_eq!(analysis.verdict(), Verdict::Unknown);
     let text = analysis.explanation().unwrap();
@@ -211,12 +211,12 @@ fn history_of_another_model_gets_no_verdict() {
 }
 
 #[test]
-fn options_change_what_a_model_allows() {
-    let eventual = Options {
+fn options_affect_the_verdict() {
+    let eventual_options = Options {
         consistency: vec!["eventual".to_owned()],
         ..Options::default()
     };
-    for (model, stale, lost) in [
+    for (model, stale_read, lost_update) in [
         (
             "set",
             "add 1; read nil -> []; read nil -> [1]",
@@ -228,39 +228,39 @@ fn options_change_what_a_model_allows() {
             "inc; read nil -> 0",
         ),
     ] {
-        assert_eq!(verdict(model, stale), Verdict::Invalid, "{stale}");
+        assert_eq!(verdict(model, stale_read), Verdict::Invalid, "{stale_read}");
         assert_eq!(
-            check(model, stale, &eventual).verdict(),
+            check(model, stale_read, &eventual_options).verdict(),
             Verdict::Valid,
-            "{stale}"
+            "{stale_read}"
         );
         assert_eq!(
-            check(model, lost, &eventual).verdict(),
+            check(model, lost_update, &eventual_options).verdict(),
             Verdict::Invalid,
-            "{lost}"
+            "{lost_update}"
         );
     }
-    let strict = Options {
+    let strict_nil_options = Options {
         strict_nil: true,
         ..Options::default()
     };
     assert_eq!(verdict("register", "write 1; read nil"), Verdict::Valid);
     assert_eq!(
-        check("register", "write 1; read nil", &strict).verdict(),
+        check("register", "write 1; read nil", &strict_nil_options).verdict(),
         Verdict::Invalid
     );
-    let total = Options {
+    let total_options = Options {
         total: Some(11),
         ..Options::default()
     };
     assert_eq!(
-        check("bank", "read nil -> {1 5, 2 5}", &total).verdict(),
+        check("bank", "read nil -> {1 5, 2 5}", &total_options).verdict(),
         Verdict::Invalid
     );
 }
 
 #[test]
-fn explanation_names_the_operations_that_contradict_each_other() {
+fn explanation_lists_conflicting_operations() {
     let explain = |model: &str, operations: &str| {
         let analysis = check(model, operations, &Options::default());
         (
@@ -308,7 +308,7 @@ fn long_counterexample_is_truncated_to_its_last_operations() {
 }
 
 #[test]
-fn log_verdict_that_depends_on_the_final_polls_has_a_remark() {
+fn unseen_message_verdict_notes_final_poll_assumption() {
     let remarks = |polled_records: &str| {
         let history = format!(
             "send [[:send 1 5]] -> [[:send 1 [0 5]]]; send [[:send 1 6]] -> [[:send 1 [1 6]]]; \
@@ -323,7 +323,7 @@ fn log_verdict_that_depends_on_the_final_polls_has_a_remark() {
 }
 
 #[test]
-fn duplicate_message_is_not_invalid_if_it_was_sent_twice() {
+fn duplicate_send_makes_duplicate_poll_inconclusive() {
     let send = |offset| format!("send [[:send 1 5]] -> [[:send 1 [{offset} 5]]];");
     let poll = "poll [[:poll]] -> [[:poll {1 [[0 5] [1 5]]}]]";
     assert_eq!(verdict("log", &(send(0) + poll)), Verdict::Invalid);

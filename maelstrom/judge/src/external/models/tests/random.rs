@@ -16,55 +16,55 @@ use crate::check::tests::{cases, operation};
 use crate::edn::Value;
 use crate::history::{Kind, Operation, Process};
 
-static TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read nil"));
+static OPERATION_TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read nil"));
 
 /// Generates a history of fewer than eight operations, each by its own process. `apply_operation`
 /// applies an operation to the object and returns the operation's result.
 fn generate(
     rng: &mut ChaCha8Rng,
     operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
-    mut effect: impl FnMut(&str, &Value) -> Value,
+    mut apply_operation: impl FnMut(&str, &Value) -> Value,
     wrong_result: impl Fn(&mut ChaCha8Rng) -> Value,
 ) -> History {
     let count = rng.random_range(2..8);
-    let requests: Vec<_> = (0..count).map(|number| operation(rng, number)).collect();
-    let mut moments: Vec<(u32, usize, u8)> = Vec::new();
-    for number in 0..count {
-        let at = rng.random_range(0..30);
-        let effect_time = at + rng.random_range(0..12);
-        moments.extend([
-            (at, number, 0),
-            (effect_time, number, 1),
-            (effect_time + rng.random_range(0..12), number, 2),
+    let requests: Vec<_> = (0..count).map(|index| operation(rng, index)).collect();
+    let mut events: Vec<(u32, usize, u8)> = Vec::new();
+    for index in 0..count {
+        let start_time = rng.random_range(0..30);
+        let effect_time = start_time + rng.random_range(0..12);
+        events.extend([
+            (start_time, index, 0),
+            (effect_time, index, 1),
+            (effect_time + rng.random_range(0..12), index, 2),
         ]);
     }
-    moments.sort_unstable();
+    events.sort_unstable();
     let faulty_operation = rng.random_bool(0.5).then(|| rng.random_range(0..count));
     let mut results = vec![Value::Nil; count];
     let mut history = History::default();
-    for (_, number, event) in moments {
-        let (f, argument) = &requests[number];
-        let is_lost = number % 3 == 2;
-        if event == 1 {
-            if !is_lost || rng.random_bool(0.5) {
-                results[number] = effect(f, argument);
+    for (_, index, phase) in events {
+        let (f, argument) = &requests[index];
+        let is_indeterminate = index % 3 == 2;
+        if phase == 1 {
+            if !is_indeterminate || rng.random_bool(0.5) {
+                results[index] = apply_operation(f, argument);
             }
-            if faulty_operation == Some(number) && argument.is_nil() {
-                results[number] = wrong_result(rng);
+            if faulty_operation == Some(index) && argument.is_nil() {
+                results[index] = wrong_result(rng);
             }
             continue;
         }
-        let (kind, value) = match event {
+        let (kind, value) = match phase {
             0 => (Kind::Invoke, argument),
-            _ if is_lost => (Kind::Info, argument),
-            _ => (Kind::Ok, &results[number]),
+            _ if is_indeterminate => (Kind::Info, argument),
+            _ => (Kind::Ok, &results[index]),
         };
         history.push(Operation {
             kind,
             f: (*f).into(),
             value: value.clone(),
-            process: Process::Client(number as u64),
-            ..TEMPLATE.clone()
+            process: Process::Client(index as u64),
+            ..OPERATION_TEMPLATE.clone()
         });
     }
     history
@@ -73,53 +73,60 @@ fn generate(
 /// Returns the operations of a history that has a single object.
 fn attempts(model: &str, history: &History) -> Vec<Attempt> {
     let (transcript, options) = (Transcript::from(history), Options::default());
-    let objects = Objects::of(&transcript, find(model).expect(model), &options);
+    let objects = Objects::new(&transcript, find(model).expect(model), &options);
     let objects = objects.unwrap_or_else(|analysis| panic!("{analysis:?}"));
     objects.get(0).attempts()
 }
 
 /// Asserts that the two verdicts from `run_case` agree for every seed, and that both valid and
 /// invalid histories occur.
-fn compare(verdicts: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
-    let (histories, mut valid) = (cases(1000), 0);
-    for seed in 0..histories {
-        let (fast_result, search_verdict, history) = verdicts(&mut ChaCha8Rng::seed_from_u64(seed));
+fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
+    let (case_count, mut valid_count) = (cases(1000), 0);
+    for seed in 0..case_count {
+        let (fast_result, search_verdict, history) = run_case(&mut ChaCha8Rng::seed_from_u64(seed));
         assert_eq!(
             fast_result,
             search_verdict,
             "seed {seed}\n{}",
             history.to_lines(Operation::text_line)
         );
-        valid += u64::from(fast_result == Verdict::Valid);
+        valid_count += u64::from(fast_result == Verdict::Valid);
     }
     assert!(
-        (histories / 4..histories * 9 / 10).contains(&valid),
-        "{valid} are valid"
+        (case_count / 4..case_count * 9 / 10).contains(&valid_count),
+        "{valid_count} are valid"
     );
 }
 
 /// Compares the two checkers on a collection. `removal_position` maps the collection's length to
 /// the position of the element to remove.
-fn collections(name: &str, collection: Collection, position: fn(usize) -> usize) {
-    compare(|rng| {
+fn compare_collection_checkers(
+    name: &str,
+    collection: Collection,
+    removal_position: fn(usize) -> usize,
+) {
+    assert_verdicts_agree(|rng| {
         let mut contents: Vec<Value> = Vec::new();
-        let operation = |rng: &mut ChaCha8Rng, number: usize| match rng.random_bool(0.5) {
-            true => ("enqueue", Value::from(number)),
-            false => ("dequeue", Value::Nil),
+        let operation = |rng: &mut ChaCha8Rng, index: usize| {
+            if rng.random_bool(0.5) {
+                ("enqueue", Value::from(index))
+            } else {
+                ("dequeue", Value::Nil)
+            }
         };
-        let effect = |f: &str, element: &Value| match f {
+        let apply_operation = |f: &str, element: &Value| match f {
             "enqueue" => {
                 contents.push(element.clone());
                 element.clone()
             }
             _ if contents.is_empty() => Value::Nil,
-            _ => contents.remove(position(contents.len())),
+            _ => contents.remove(removal_position(contents.len())),
         };
         let wrong_result = |rng: &mut ChaCha8Rng| match rng.random_range(0..8) {
             7 => Value::Nil,
             element => Value::from(element),
         };
-        let history = generate(rng, operation, effect, wrong_result);
+        let history = generate(rng, operation, apply_operation, wrong_result);
         let attempts = attempts(name, &history);
         let search_result = object::check_attempts(&collection, &attempts, "it");
         let fast_result = find(name)
@@ -131,15 +138,15 @@ fn collections(name: &str, collection: Collection, position: fn(usize) -> usize)
 }
 
 #[test]
-fn collection_patterns_agree_with_the_general_search() {
-    collections("queue", Collection::Queue, |_| 0);
-    collections("unordered-queue", Collection::Bag, |length| length / 2);
-    collections("stack", Collection::Stack, |length| length - 1);
+fn collection_checkers_agree_with_the_general_search() {
+    compare_collection_checkers("queue", Collection::Queue, |_| 0);
+    compare_collection_checkers("unordered-queue", Collection::Bag, |length| length / 2);
+    compare_collection_checkers("stack", Collection::Stack, |length| length - 1);
 }
 
 #[test]
 fn register_fast_path_agrees_with_the_full_check() {
-    compare(|rng| {
+    assert_verdicts_agree(|rng| {
         let mut contents = Value::Nil;
         let operation = |rng: &mut ChaCha8Rng, _: usize| {
             let [from, to] = [0; 2].map(|_| Value::from(rng.random_range(0..4)));
@@ -149,7 +156,7 @@ fn register_fast_path_agrees_with_the_full_check() {
                 _ => ("read", Value::Nil),
             }
         };
-        let effect = |f: &str, argument: &Value| {
+        let apply_operation = |f: &str, argument: &Value| {
             if f == "read" {
                 return contents.clone();
             }
@@ -157,7 +164,9 @@ fn register_fast_path_agrees_with_the_full_check() {
             contents = to.clone();
             argument.clone()
         };
-        let history = generate(rng, operation, effect, |rng| rng.random_range(0..4).into());
+        let history = generate(rng, operation, apply_operation, |rng| {
+            rng.random_range(0..4).into()
+        });
         let verdict = |verdicts_only| {
             let options = Options {
                 verdicts_only,
@@ -171,9 +180,9 @@ fn register_fast_path_agrees_with_the_full_check() {
 }
 
 /// A grow-only set. An `Ok` operation adds an element, and an `Err` operation reads the whole set.
-struct GrowingSet;
+struct GrowOnlySet;
 
-impl Model for GrowingSet {
+impl Model for GrowOnlySet {
     type State = BTreeSet<Value>;
     type Op = Result<Value, Option<BTreeSet<Value>>>;
 
@@ -185,7 +194,13 @@ impl Model for GrowingSet {
         let mut next = state.clone();
         match op {
             Ok(element) => _ = next.insert(element.clone()),
-            Err(seen) if seen.as_ref().is_some_and(|seen| seen != state) => return Vec::new(),
+            Err(read_elements)
+                if read_elements
+                    .as_ref()
+                    .is_some_and(|read_elements| read_elements != state) =>
+            {
+                return Vec::new();
+            }
             Err(_) => {}
         }
         vec![next]
@@ -194,13 +209,16 @@ impl Model for GrowingSet {
 
 #[test]
 fn set_checker_agrees_with_the_general_search() {
-    compare(|rng| {
+    assert_verdicts_agree(|rng| {
         let mut contents: BTreeSet<Value> = BTreeSet::new();
-        let operation = |rng: &mut ChaCha8Rng, _: usize| match rng.random_bool(0.5) {
-            true => ("add", Value::from(rng.random_range(0..5))),
-            false => ("read", Value::Nil),
+        let operation = |rng: &mut ChaCha8Rng, _: usize| {
+            if rng.random_bool(0.5) {
+                ("add", Value::from(rng.random_range(0..5)))
+            } else {
+                ("read", Value::Nil)
+            }
         };
-        let effect = |f: &str, element: &Value| match f {
+        let apply_operation = |f: &str, element: &Value| match f {
             "add" => {
                 contents.insert(element.clone());
                 element.clone()
@@ -211,26 +229,32 @@ fn set_checker_agrees_with_the_general_search() {
             let elements = (0..5).filter(|_| rng.random_bool(0.5));
             Value::vector(elements.collect::<Vec<i32>>())
         };
-        let history = generate(rng, operation, effect, wrong_result);
+        let history = generate(rng, operation, apply_operation, wrong_result);
         let attempts = attempts("set", &history);
         let calls: Vec<_> = attempts
             .iter()
             .map(|attempt| Call {
                 op: match (attempt.f, attempt.result.as_ref()) {
                     ("add", _) => Ok(attempt.argument.clone()),
-                    (_, result) => Err(result
-                        .map(|seen| seen.as_seq().unwrap_or_default().iter().cloned().collect())),
+                    (_, result) => Err(result.map(|read_elements| {
+                        read_elements
+                            .as_seq()
+                            .unwrap_or_default()
+                            .iter()
+                            .cloned()
+                            .collect()
+                    })),
                 },
                 invoked: attempt.invoked,
                 returned: attempt.result.is_some().then_some(attempt.returned),
             })
             .collect();
-        let search_verdict = match search(&GrowingSet, &calls, &mut |_| true) {
+        let search_verdict = match search(&GrowOnlySet, &calls, &mut |_| true) {
             Answer::Order(_) => Verdict::Valid,
             _ => Verdict::Invalid,
         };
-        let fast_result = set::linearizable(&attempts);
-        let is_read = calls
+        let fast_result = set::check_linearizability(&attempts);
+        let has_completed_read = calls
             .iter()
             .any(|call| call.op.is_err() && call.returned.is_some());
         if fast_result.verdict == Verdict::Valid {
@@ -240,7 +264,7 @@ fn set_checker_agrees_with_the_general_search() {
                     .iter()
                     .find(|call| call.invoked == *operation)
                     .unwrap();
-                state = GrowingSet
+                state = GrowOnlySet
                     .step(&state, &call.op)
                     .pop()
                     .expect("the order explains every read");
@@ -248,7 +272,7 @@ fn set_checker_agrees_with_the_general_search() {
         }
         // The set checker gives no verdict without a read, so skip the comparison in that case.
         (
-            if is_read {
+            if has_completed_read {
                 fast_result.verdict
             } else {
                 search_verdict

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use anyhow::{Result, bail};
 
 use crate::edn::Cell;
-use crate::external::reader::parse::format::not_a_history;
-use crate::external::reader::parse::source::at_line;
+use crate::external::reader::parse::format::not_a_history_error;
+use crate::external::reader::parse::source::error_at_line;
 use crate::external::reader::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
 
@@ -20,9 +20,9 @@ impl Transcript {
     /// Returns an error with a line number if an entry lacks information that cannot be derived
     /// from other entries.
     pub(super) fn finalize(&mut self) -> Result<()> {
-        self.require_given_fields()?;
-        self.note_skipped_maps()?;
-        self.times.finalize(&mut self.entries);
+        self.require_declared_fields()?;
+        self.report_skipped_maps()?;
+        self.time_normalizer.finalize(&mut self.entries);
         self.fill_in_kinds()
     }
 
@@ -31,18 +31,19 @@ impl Transcript {
     /// # Errors
     ///
     /// Returns an error with a line number if an operation has no name.
-    pub(in crate::external) fn complete(&mut self) -> Result<()> {
+    pub(in crate::external) fn fill_in_and_filter(&mut self) -> Result<()> {
         self.normalize_case();
-        self.fill_in()?;
-        if self.dialect.has_operations() {
-            let ignored = self.cells.text("ignore");
-            self.entries.retain(|entry| entry.function != ignored);
+        self.fill_in_functions_and_values()?;
+        if self.dialect.has_operation_mappings() {
+            let ignored_function = self.cells.text("ignore");
+            self.entries
+                .retain(|entry| entry.function != ignored_function);
         }
         Ok(())
     }
 
     /// Assigns strictly increasing indices to the entries.
-    pub(in crate::external) fn number(&mut self) {
+    pub(in crate::external) fn assign_indices(&mut self) {
         let mut next = 0;
         for entry in &mut self.entries {
             entry.index = match entry.index {
@@ -55,8 +56,12 @@ impl Transcript {
 
     /// Returns an error if a user-declared field appears in no entry, because the name is probably
     /// mistyped.
-    fn require_given_fields(&self) -> Result<()> {
-        match self.dialect.names().find(|name| !self.cells.has_name(name)) {
+    fn require_declared_fields(&self) -> Result<()> {
+        match self
+            .dialect
+            .declared_field_names()
+            .find(|name| !self.cells.has_name(name))
+        {
             Some(name) => bail!("--field names {name:?}, and no entry has such a field"),
             None => Ok(()),
         }
@@ -64,12 +69,12 @@ impl Transcript {
 
     /// Adds a note about skipped maps that are not operations, such as a header. Fails if the file
     /// has only such maps.
-    fn note_skipped_maps(&mut self) -> Result<()> {
+    fn report_skipped_maps(&mut self) -> Result<()> {
         let Some(line) = self.skipped_lines.first() else {
             return Ok(());
         };
         if self.entries.is_empty() {
-            return Err(not_a_history(&match &self.nested {
+            return Err(not_a_history_error(&match &self.nested_entries_path {
                 Some(path) => format!(
                     "its operations seem to be in {path}, and are read only from a field of the outermost map; \
                      `jq -c '{path}' FILE` extracts them"
@@ -90,11 +95,11 @@ impl Transcript {
     /// If no entry has a type, marks every entry as a successful completion. Returns an error if
     /// only some entries have a type.
     fn fill_in_kinds(&mut self) -> Result<()> {
-        let missing = self.entries.iter().find(|entry| entry.kind.is_none());
-        if let Some(missing) = missing {
+        let untyped_entry = self.entries.iter().find(|entry| entry.kind.is_none());
+        if let Some(untyped_entry) = untyped_entry {
             if self.entries.iter().any(|entry| entry.kind.is_some()) {
-                return Err(at_line(
-                    missing.line,
+                return Err(error_at_line(
+                    untyped_entry.line,
                     "an operation needs a :type, as others here have one",
                 ));
             }
@@ -109,31 +114,31 @@ impl Transcript {
     }
 
     /// Copies omitted fields from each invocation to its completion.
-    fn fill_in(&mut self) -> Result<()> {
+    fn fill_in_functions_and_values(&mut self) -> Result<()> {
         let lacks_function_or_value =
             |entry: &Entry| entry.function == 0 || entry.value.is_absent();
         if !self.entries.iter().any(lacks_function_or_value) {
             return Ok(());
         }
-        let transaction = self.cells.text("txn");
+        let txn_function = self.cells.text("txn");
         let (counterparts, _) = self.pairs();
-        for (position, other) in counterparts.iter().enumerate() {
+        for (position, counterpart) in counterparts.iter().enumerate() {
             let entry = self.entries[position];
             if entry.client().is_none() {
                 continue;
             }
-            let invocation = &self.entries[position.min(*other as usize)];
+            let invocation = &self.entries[position.min(*counterpart as usize)];
             let value = entry.value.or(invocation.value).or(Cell::NIL);
-            let answer = self.field(&entry, Field::Answer);
+            let answer = self.field_value(&entry, Field::Answer);
             let function = match (entry.function, invocation.function) {
                 (0, 0) if self.is_transaction(value) || self.is_transaction(answer) => {
                     self.has_nonstandard_steps = true;
-                    transaction
+                    txn_function
                 }
                 (0, 0) => {
                     let message = "an operation needs an :f, such as :read: only transactions are recognized without it. \
                                If it has another name, use --field f=NAME";
-                    return Err(at_line(entry.line, message));
+                    return Err(error_at_line(entry.line, message));
                 }
                 (0, invocation) => invocation,
                 (function, _) => function,
@@ -172,17 +177,19 @@ impl Transcript {
     /// Converts a function name to lowercase if it is all uppercase, or if the file also has its
     /// lowercase spelling.
     fn normalize_case(&mut self) {
-        let functions = self.functions.iter().map(|(_, function)| *function);
+        let functions = self.function_cache.iter().map(|(_, function)| *function);
         let functions: BTreeSet<u32> = functions.collect();
         for &function in &functions {
             let name = self.cells.interned(function).clone();
-            let lower = self.cells.text(&name.to_lowercase());
+            let lowercase_function = self.cells.text(&name.to_lowercase());
             let is_uppercase = !name.contains(char::is_lowercase);
-            if lower != function && (is_uppercase || functions.contains(&lower)) {
+            if lowercase_function != function
+                && (is_uppercase || functions.contains(&lowercase_function))
+            {
                 self.has_nonstandard_steps |= is_uppercase;
                 let has_function = |entry: &&mut Entry| entry.function == function;
                 let entries = self.entries.iter_mut().filter(has_function);
-                entries.for_each(|entry| entry.function = lower);
+                entries.for_each(|entry| entry.function = lowercase_function);
             }
         }
     }

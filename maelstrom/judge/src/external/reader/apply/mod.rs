@@ -9,10 +9,10 @@ mod process;
 
 use anyhow::Result;
 
-use self::draft::Draft;
+use self::draft::DraftEntry;
 use super::field::ResolvedField;
 use super::parse::Table;
-use super::parse::source::at_line;
+use super::parse::source::error_at_line;
 use super::{Dialect, Transcript};
 
 /// Converts the rows of a table to entries, in file order.
@@ -20,27 +20,28 @@ use super::{Dialect, Transcript};
 /// # Errors
 ///
 /// Returns an error with a line number if an entry does not fit the dialect.
-pub(super) fn entries(table: Table, dialect: Dialect) -> Result<Transcript> {
+pub(super) fn build_transcript(table: Table, dialect: Dialect) -> Result<Transcript> {
     let mut transcript = Transcript {
         cells: table.cells,
         is_json: table.is_json,
         dialect,
         ..Transcript::default()
     };
-    let resolved = |name: &u32| ResolvedField::of(*name, &transcript.dialect, &transcript.cells);
+    let resolve_field =
+        |name: &u32| ResolvedField::new(*name, &transcript.dialect, &transcript.cells);
     let shapes: Vec<Vec<ResolvedField>> = (table.shapes.iter())
-        .map(|names| names.iter().map(resolved).collect())
+        .map(|names| names.iter().map(resolve_field).collect())
         .collect();
-    let mut draft = Draft::new(&transcript.dialect);
+    let mut draft = DraftEntry::new(&transcript.dialect);
     for block in table.blocks {
         for row in block.rows(&table.shapes) {
-            draft.begin(row.line);
-            for (resolved, value) in shapes[row.shape].iter().zip(row.values) {
-                draft.set(*resolved, *value);
+            draft.reset(row.line);
+            for (resolved_field, value) in shapes[row.shape].iter().zip(row.values) {
+                draft.set(*resolved_field, *value);
             }
             draft
                 .finish(&mut transcript)
-                .map_err(|message| at_line(row.line, message))?;
+                .map_err(|message| error_at_line(row.line, message))?;
         }
     }
     transcript.finalize()?;

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 use crate::external::reader::dialect::Order;
 use crate::external::reader::pairs::dedicated_client;
-use crate::external::reader::{Entry, Moment, NO_INDEX, Transcript};
+use crate::external::reader::{Entry, NO_INDEX, Timestamp, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
@@ -22,7 +22,7 @@ impl Transcript {
     pub(in crate::external) fn apply_order_by_index(&mut self) -> Result<()> {
         let order = self.dialect.order();
         ensure!(
-            !self.has_spans || order.is_none_or(|order| order == Order::Time),
+            !self.has_single_entry_operations || order.is_none_or(|order| order == Order::Time),
             "--order must be time, because each entry has the start and the end of an operation"
         );
         if order == Some(Order::Index) {
@@ -44,46 +44,50 @@ impl Transcript {
         if self.dialect.order() != Some(Order::Time) {
             return Ok(());
         }
-        let is_timed = |entry: &Entry| entry.client().is_none() || !entry.moment.is_none();
+        let is_timed = |entry: &Entry| entry.client().is_none() || !entry.timestamp.is_none();
         ensure!(
-            self.has_spans || self.entries.iter().all(is_timed),
+            self.has_single_entry_operations || self.entries.iter().all(is_timed),
             "--order is time, and not every operation has a time"
         );
         self.first_ambiguous_tie = sort_by_time(&mut self.entries);
-        if self.has_spans {
-            self.separate_clients();
+        if self.has_single_entry_operations {
+            self.separate_overlapping_operations();
         }
         Ok(())
     }
 
     /// If any client has overlapping operations, gives every operation its own client, so that only
     /// the times constrain the order. This applies to files with one entry per operation.
-    fn separate_clients(&mut self) {
-        let inverted = self.ends_before_it_begins();
-        if let Some(line) = inverted {
-            self.obstacle = Some(format!(
+    fn separate_overlapping_operations(&mut self) {
+        let inverted_line = self.first_inverted_interval_line();
+        if let Some(line) = inverted_line {
+            self.fatal_problem = Some(format!(
                 "the operation in line {line} ends before it begins"
             ));
         }
-        if inverted.is_some() || self.dialect.has_invocations() || self.pairs().1 {
+        if inverted_line.is_some() || self.dialect.has_invocations() || self.pairs().1 {
             return;
         }
-        let clients = self.entries.iter_mut().filter(|it| it.client().is_some());
-        clients.for_each(|entry| entry.process = dedicated_client(entry.number as usize / 2));
+        let client_entries = self
+            .entries
+            .iter_mut()
+            .filter(|entry| entry.client().is_some());
+        client_entries
+            .for_each(|entry| entry.process = dedicated_client(entry.operation_id as usize / 2));
         let note = "operations of one client overlap, so each was given a client of its own";
         self.notes.push(note.to_owned());
     }
 
     /// Returns the line number of the first entry whose end time precedes its start time.
-    fn ends_before_it_begins(&self) -> Option<u32> {
+    fn first_inverted_interval_line(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
         let mut single_entries = self.entries.iter().filter(|entry| entry.has_single_value);
-        let inverted = single_entries.find(|entry| {
-            let has_begun = &mut has_begun[entry.number as usize];
+        let inverted_entry = single_entries.find(|entry| {
+            let has_begun = &mut has_begun[entry.operation_id as usize];
             *has_begun |= entry.kind == Some(Kind::Invoke);
             !*has_begun
         });
-        inverted.map(|entry| entry.line)
+        inverted_entry.map(|entry| entry.line)
     }
 }
 
@@ -99,14 +103,14 @@ pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
 /// guessed because of a tie.
 pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
     // Nemesis entries may lack a time, so they inherit the previous entry's time.
-    let mut latest = Moment::NONE;
+    let mut previous_time = Timestamp::NONE;
     for entry in entries.iter_mut() {
-        if !entry.moment.is_none() {
-            latest = entry.moment;
+        if !entry.timestamp.is_none() {
+            previous_time = entry.timestamp;
         }
-        (entry.moment, entry.index) = (latest, NO_INDEX);
+        (entry.timestamp, entry.index) = (previous_time, NO_INDEX);
     }
-    entries.sort_by_key(|entry| entry.moment);
+    entries.sort_by_key(|entry| entry.timestamp);
     break_ties(entries)
 }
 
@@ -117,27 +121,27 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
 /// Returns the line number of the first such entry.
 fn break_ties(entries: &mut [Entry]) -> Option<u32> {
     let mut first_ambiguous_tie = None;
-    for tied in entries.chunk_by_mut(|a, b| a.moment == b.moment) {
-        if tied.len() < 2 {
+    for tied_entries in entries.chunk_by_mut(|a, b| a.timestamp == b.timestamp) {
+        if tied_entries.len() < 2 {
             continue;
         }
         // Assign each entry to a round: invocations get even rounds, and completions get odd rounds.
-        let mut rounds: Vec<(usize, u64, Entry)> = Vec::with_capacity(tied.len());
-        let mut latest: BTreeMap<u64, usize> = BTreeMap::new();
-        for entry in tied.iter() {
+        let mut rounds: Vec<(usize, u64, Entry)> = Vec::with_capacity(tied_entries.len());
+        let mut last_position_by_client: BTreeMap<u64, usize> = BTreeMap::new();
+        for entry in tied_entries.iter() {
             let client = entry.process.bits();
-            let next = latest
+            let min_round = last_position_by_client
                 .get(&client)
                 .map_or(0, |position| rounds[*position].0 + 1);
             let is_invocation = entry.kind == Some(Kind::Invoke);
-            latest.insert(client, rounds.len());
+            last_position_by_client.insert(client, rounds.len());
             rounds.push((
-                next + usize::from(is_invocation == (next % 2 == 1)),
+                min_round + usize::from(is_invocation == (min_round % 2 == 1)),
                 client,
                 *entry,
             ));
         }
-        for position in latest.into_values() {
+        for position in last_position_by_client.into_values() {
             if rounds[position].0 % 2 == 1 {
                 rounds[position].0 = usize::MAX;
             }
@@ -148,8 +152,8 @@ fn break_ties(entries: &mut [Entry]) -> Option<u32> {
         let ambiguous_round = completion_rounds.find(|entries| entries.len() > 1);
         first_ambiguous_tie =
             first_ambiguous_tie.or(ambiguous_round.map(|entries| entries[0].2.line));
-        for (entry, (.., next)) in tied.iter_mut().zip(rounds) {
-            *entry = next;
+        for (entry, (.., sorted_entry)) in tied_entries.iter_mut().zip(rounds) {
+            *entry = sorted_entry;
         }
     }
     first_ambiguous_tie

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use foldhash::HashMap;
 
 use crate::edn::Cell;
-use crate::external::reader::answer::{AnswerKind, Signal};
+use crate::external::reader::answer::{AnswerKind, OutcomeSignal};
 use crate::external::reader::choice::option;
 use crate::external::reader::field::Field;
 use crate::external::reader::{Entry, ExtraField, Transcript};
@@ -17,19 +17,19 @@ use crate::history::Kind;
 
 /// The meaning of each value of a status, flag or error field.
 #[derive(Debug, Default)]
-pub(in crate::external) struct Signals(HashMap<Occurrence, Option<Signal>>);
+pub(in crate::external) struct OutcomeSignals(HashMap<SignalKey, Option<OutcomeSignal>>);
 
 /// A combination of a function, a field name and a value.
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct Occurrence {
+struct SignalKey {
     function: u32,
     name: u32,
     value: Cell,
 }
 
-impl Occurrence {
-    fn of(entry: &Entry, field: &ExtraField) -> Occurrence {
-        Occurrence {
+impl SignalKey {
+    fn new(entry: &Entry, field: &ExtraField) -> SignalKey {
+        SignalKey {
             function: entry.function,
             name: field.name,
             value: field.value,
@@ -37,42 +37,45 @@ impl Occurrence {
     }
 }
 
-impl Signals {
+impl OutcomeSignals {
     pub(in crate::external::reader) fn contains(&self, entry: &Entry, field: &ExtraField) -> bool {
-        self.0.contains_key(&Occurrence::of(entry, field))
+        self.0.contains_key(&SignalKey::new(entry, field))
     }
 
     pub(in crate::external::reader) fn set(
         &mut self,
         entry: &Entry,
         field: &ExtraField,
-        signal: Option<Signal>,
+        signal: Option<OutcomeSignal>,
     ) {
-        self.0.insert(Occurrence::of(entry, field), signal);
+        self.0.insert(SignalKey::new(entry, field), signal);
     }
 
-    pub(in crate::external::reader) fn of(
+    pub(in crate::external::reader) fn get(
         &self,
         entry: &Entry,
         field: &ExtraField,
-    ) -> Option<Signal> {
-        *self.0.get(&Occurrence::of(entry, field))?
+    ) -> Option<OutcomeSignal> {
+        *self.0.get(&SignalKey::new(entry, field))?
     }
 
     pub fn has_unknown_words(&self) -> bool {
-        self.0
-            .values()
-            .any(|it| matches!(it, Some(Signal::UnknownError | Signal::UnknownFlag)))
+        self.0.values().any(|signal| {
+            matches!(
+                signal,
+                Some(OutcomeSignal::UnknownError | OutcomeSignal::UnknownFlag)
+            )
+        })
     }
 }
 
 /// Outcome statistics for the completed operations of one function.
 #[derive(Clone, Copy, Debug, Default)]
-struct Tally {
-    returned: usize,
+struct OutcomeStats {
+    completion_count: usize,
     has_ok: bool,
     /// The interned name of the function's success flag.
-    flag: Option<u32>,
+    flag_name: Option<u32>,
 }
 
 impl Transcript {
@@ -80,25 +83,28 @@ impl Transcript {
     /// If the dialect defines a function's answer field as a status, the field is relabeled instead
     /// of swapped.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
-        let mut are_statuses: HashMap<u32, bool> = HashMap::default();
+        let mut is_status_cache: HashMap<u32, bool> = HashMap::default();
         for (position, invocation) in counterparts.iter().enumerate() {
             let entry = self.entries[position];
-            let Some(at) = self.position_of(&entry, Field::Answer) else {
+            let Some(answer_position) = self.field_position(&entry, Field::Answer) else {
                 continue;
             };
             if entry.kind == Some(Kind::Invoke) {
                 continue;
             }
             let is_status =
-                || (self.dialect).has_status_in_answer(self.cells.interned(entry.function));
-            if *are_statuses.entry(entry.function).or_insert_with(is_status) {
-                self.extra[at].field = Field::Status;
-                self.meanings[Field::Status as usize] = true;
+                || (self.dialect).is_answer_a_status(self.cells.interned(entry.function));
+            if *is_status_cache
+                .entry(entry.function)
+                .or_insert_with(is_status)
+            {
+                self.extra[answer_position].field = Field::Status;
+                self.has_extra_field[Field::Status as usize] = true;
                 self.entries[position].value =
                     entry.value.or(self.entries[*invocation as usize].value);
             } else {
-                self.entries[position].value = self.extra[at].value;
-                self.extra[at].value = entry.value.or(Cell::NIL);
+                self.entries[position].value = self.extra[answer_position].value;
+                self.extra[answer_position].value = entry.value.or(Cell::NIL);
                 self.entries[position].has_single_value = false;
                 self.entries[*invocation as usize].has_single_value = false;
             }
@@ -106,43 +112,47 @@ impl Transcript {
     }
 
     /// Sets the outcome of each operation that returned.
-    pub(in crate::external) fn apply_signals(&mut self, signals: &Signals) {
-        let mut tallies: BTreeMap<u32, Tally> = BTreeMap::new();
+    pub(in crate::external) fn apply_signals(&mut self, signals: &OutcomeSignals) {
+        let mut stats_by_function: BTreeMap<u32, OutcomeStats> = BTreeMap::new();
         for position in 0..self.entries.len() {
             let entry = self.entries[position];
             if !entry.has_returned() {
                 continue;
             }
-            let (mut is_missing, mut flag) = (false, None);
-            let entry_signals = self.extra(&entry).filter_map(|field| {
-                let signal = signals.of(&entry, field)?;
-                is_missing |= field.field == Field::Found;
-                flag = flag.or((field.field == Field::Success).then_some(field.name));
+            let (mut has_found_flag, mut flag_name) = (false, None);
+            let entry_signals = self.extra_fields(&entry).filter_map(|field| {
+                let signal = signals.get(&entry, field)?;
+                has_found_flag |= field.field == Field::Found;
+                flag_name = flag_name.or((field.field == Field::Success).then_some(field.name));
                 Some(signal)
             });
-            let answer_kind = Signal::combine(entry_signals);
+            let answer_kind = OutcomeSignal::combine(entry_signals);
             // An operation with `found: false` still succeeded, unlike one with a "not found" status.
             let found_nothing = answer_kind == Some(AnswerKind::Empty);
             let kind = answer_kind
-                .filter(|_| !(found_nothing && is_missing))
+                .filter(|_| !(found_nothing && has_found_flag))
                 .map_or(Kind::Ok, AnswerKind::outcome);
-            let tally = tallies.entry(entry.function).or_default();
-            tally.returned += 1;
-            tally.has_ok |= kind == Kind::Ok;
-            tally.flag = tally.flag.or(flag);
-            self.marks_not_found |= found_nothing;
+            let stats = stats_by_function.entry(entry.function).or_default();
+            stats.completion_count += 1;
+            stats.has_ok |= kind == Kind::Ok;
+            stats.flag_name = stats.flag_name.or(flag_name);
+            self.has_explicit_not_found |= found_nothing;
             self.entries[position] = Entry {
                 kind: Some(kind),
                 found_nothing,
                 ..entry
             };
         }
-        for (function, tally) in tallies {
-            if let Some(flag) = tally.flag.filter(|_| !tally.has_ok && tally.returned > 2) {
-                let [function, flag] = [function, flag].map(|name| self.cells.interned(name));
-                let ignore = option("field", "ignore", flag);
+        for (function, stats) in stats_by_function {
+            if let Some(flag_name) = stats
+                .flag_name
+                .filter(|_| !stats.has_ok && stats.completion_count > 2)
+            {
+                let [function, flag_name] =
+                    [function, flag_name].map(|name| self.cells.interned(name));
+                let ignore = option("field", "ignore", flag_name);
                 self.notes.push(format!(
-                    "according to the field {flag:?}, no {function} succeeded; if it is not a success flag, use \
+                    "according to the field {flag_name:?}, no {function} succeeded; if it is not a success flag, use \
                      {ignore}"
                 ));
             }

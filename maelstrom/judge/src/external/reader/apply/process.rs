@@ -7,7 +7,7 @@ use anyhow::Result;
 use foldhash::HashSet;
 
 use crate::edn::Cell;
-use crate::external::reader::parse::source::at_line;
+use crate::external::reader::parse::source::error_at_line;
 use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
 
@@ -24,15 +24,17 @@ impl Transcript {
     /// Assigns each client a number. As in Jepsen, if some processes have numbers, a process with a
     /// name is treated as the nemesis. The exception is a named process that successfully calls the
     /// same function as a numbered client.
-    pub(in crate::external) fn processes(&mut self) -> Result<()> {
+    pub(in crate::external) fn assign_processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
             return Ok(());
         }
         let mut recorded_by_cell: BTreeMap<u64, RecordedProcess> = BTreeMap::new();
         for entry in &self.entries {
-            if let btree_map::Entry::Vacant(new) = recorded_by_cell.entry(entry.process.bits()) {
-                new.insert(self.recorded_process(entry)?);
+            if let btree_map::Entry::Vacant(vacant_entry) =
+                recorded_by_cell.entry(entry.process.bits())
+            {
+                vacant_entry.insert(self.recorded_process(entry)?);
             }
         }
         let has_numbers = recorded_by_cell
@@ -50,14 +52,14 @@ impl Transcript {
         } else {
             BTreeSet::new()
         };
-        let numbers_after_used =
+        let successor_numbers =
             recorded_by_cell
                 .values()
                 .filter_map(|recorded_process| match recorded_process {
                     RecordedProcess::Number(number) => Some(number + 1),
                     _ => None,
                 });
-        let first_free = numbers_after_used.max().unwrap_or(0);
+        let first_free_number = successor_numbers.max().unwrap_or(0);
         let mut numbers: BTreeMap<&str, u64> = BTreeMap::new();
         let mut name_read_as_nemesis = None;
         for entry in &mut self.entries {
@@ -71,7 +73,7 @@ impl Transcript {
                     None
                 }
                 RecordedProcess::Name(name) => {
-                    let next = first_free + numbers.len() as u64;
+                    let next = first_free_number + numbers.len() as u64;
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 RecordedProcess::Nemesis => None,
@@ -81,10 +83,10 @@ impl Transcript {
                 RecordedProcess::Missing if entry.kind == Some(Kind::Info) => None,
                 RecordedProcess::Missing => {
                     let message = "an operation needs a :process, as others here have one";
-                    return Err(at_line(entry.line, message));
+                    return Err(error_at_line(entry.line, message));
                 }
             };
-            entry.process = client(number);
+            entry.process = process_cell(number);
         }
         self.notes.extend(name_read_as_nemesis.map(|name| {
             format!("process {name} is not a number like the others, so it was read as the nemesis")
@@ -132,7 +134,7 @@ impl Transcript {
                 let message = format!(
                     ":process must be a non-negative integer, a name or :nemesis, not {number}"
                 );
-                at_line(entry.line, message)
+                error_at_line(entry.line, message)
             };
             return u64::try_from(number)
                 .map(RecordedProcess::Number)
@@ -142,9 +144,10 @@ impl Transcript {
             Some(name) => name.trim().trim_start_matches(':').to_owned(),
             None => self.cells.value(cell).to_string(),
         };
-        Ok(match name.eq_ignore_ascii_case("nemesis") {
-            true => RecordedProcess::Nemesis,
-            false => RecordedProcess::Name(name),
+        Ok(if name.eq_ignore_ascii_case("nemesis") {
+            RecordedProcess::Nemesis
+        } else {
+            RecordedProcess::Name(name)
         })
     }
 
@@ -152,18 +155,19 @@ impl Transcript {
     /// invocation.
     fn infer_anonymous_clients(&mut self) -> Result<()> {
         let mut open_invocations: Vec<(u64, Entry)> = Vec::new();
-        let mut next = 0;
+        let mut next_client = 0;
         for position in 0..self.entries.len() {
             let entry = self.entries[position];
             let number = if !entry.process.is_nothing() {
                 None
             } else if entry.kind == Some(Kind::Invoke) || self.lacks_invocations {
-                open_invocations.push((next, entry));
-                next += 1;
-                Some(next - 1)
+                open_invocations.push((next_client, entry));
+                next_client += 1;
+                Some(next_client - 1)
             } else {
-                let is_match =
-                    |position: &usize| self.completes(&entry, &open_invocations[*position].1);
+                let is_match = |position: &usize| {
+                    self.matches_invocation(&entry, &open_invocations[*position].1)
+                };
                 let mut matching_invocations = (0..open_invocations.len()).filter(is_match);
                 let matched_client =
                     match (matching_invocations.next(), matching_invocations.next()) {
@@ -177,40 +181,40 @@ impl Transcript {
                         "an operation needs a :process: without it, {reason}. If it has another name, use --field \
                          process=NAME"
                     );
-                    at_line(entry.line, message)
+                    error_at_line(entry.line, message)
                 })?
             };
-            self.entries[position].process = client(number);
+            self.entries[position].process = process_cell(number);
         }
         Ok(())
     }
 
     /// Returns whether a completion can belong to an invocation.
-    fn completes(&self, completion: &Entry, invocation: &Entry) -> bool {
-        if self.has_spans {
-            return completion.number == invocation.number;
+    fn matches_invocation(&self, completion: &Entry, invocation: &Entry) -> bool {
+        if self.has_single_entry_operations {
+            return completion.operation_id == invocation.operation_id;
         }
-        let [completed, invoked] =
+        let [completion_function, invocation_function] =
             [completion, invocation].map(|entry| self.cells.interned(entry.function));
-        (completion.function == 0 || completed.eq_ignore_ascii_case(invoked))
-            && self.can_answer(completion.value, invocation.value)
+        (completion.function == 0 || completion_function.eq_ignore_ascii_case(invocation_function))
+            && self.is_compatible_response(completion.value, invocation.value)
     }
 
     /// Returns whether a completion with the value `answer` can belong to an invocation with the
     /// value `argument`.
-    fn can_answer(&self, answer: Cell, argument: Cell) -> bool {
+    fn is_compatible_response(&self, answer: Cell, argument: Cell) -> bool {
         match (self.cells.as_seq(answer), self.cells.as_seq(argument)) {
             _ if argument.is_nothing() || answer.is_nothing() => true,
             (Some(answer), Some(argument)) if answer.len() == argument.len() => {
                 let mut parts = answer.iter().zip(argument);
-                parts.all(|(answer, argument)| self.can_answer(*answer, *argument))
+                parts.all(|(answer, argument)| self.is_compatible_response(*answer, *argument))
             }
             _ => self.cells.are_equal(answer, argument),
         }
     }
 }
 
-fn client(number: Option<u64>) -> Cell {
+fn process_cell(number: Option<u64>) -> Cell {
     let number = number.and_then(|number| i64::try_from(number).ok());
     number.and_then(Cell::int).unwrap_or(Cell::NIL)
 }

@@ -1,40 +1,42 @@
 //! Corrects the inferred meaning of fields that a file uses in an unusual way. For example, `type`
 //! may hold the operation name, and `return` may hold a result instead of a time.
 
-use super::{known_type, meanings, values_of};
+use super::{distinct_values_by_name, recognize_entry_type, shape_meanings};
 use crate::external::reader::dialect::Dialect;
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::parse::Table;
 
 /// Returns the names that were inferred to have this meaning, highest rank first.
-fn inferred_names(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
-    let meaning = |name: &u32| dialect.meaning(table.cells.interned(*name));
+fn names_with_inferred_meaning(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
+    let meaning = |name: &u32| dialect.field_meaning(table.cells.interned(*name));
     let mut names = table.names();
-    names.retain(|name| meaning(name).is_some_and(|it| it.field == field && it.rank < Rank::Given));
-    names.sort_by_key(|name| std::cmp::Reverse(meaning(name).map(|it| it.rank)));
+    names.retain(|name| {
+        meaning(name).is_some_and(|meaning| meaning.field == field && meaning.rank < Rank::Declared)
+    });
+    names.sort_by_key(|name| std::cmp::Reverse(meaning(name).map(|meaning| meaning.rank)));
     names
 }
 
 /// Handles files in which `type` holds the operation name, and a field such as `event`, `action` or
 /// `status` holds the entry type.
 pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
-    let shapes = meanings(table, dialect);
+    let shapes = shape_meanings(table, dialect);
     let is_operation = |shape: &[Field]| {
         let fields = [Field::Process, Field::Function, Field::Value, Field::Answer];
         fields.iter().any(|field| shape.contains(field))
     };
     let holds_types = |name: &u32| {
-        let values = values_of(table, |shape, it| {
-            it == *name && is_operation(&shapes[shape])
+        let values = distinct_values_by_name(table, |shape, candidate| {
+            candidate == *name && is_operation(&shapes[shape])
         });
         values.into_iter().all(|value| {
             value.is_nothing()
-                || known_type(table, value).is_some()
-                || dialect.kind(&table.cells.value(value)).is_some()
+                || recognize_entry_type(table, value).is_some()
+                || dialect.entry_kind(&table.cells.value(value)).is_some()
         })
     };
-    let types = inferred_names(table, dialect, Field::Kind);
-    let Some(&name) = types.iter().find(|name| !holds_types(name)) else {
+    let type_field_names = names_with_inferred_meaning(table, dialect, Field::Kind);
+    let Some(&name) = type_field_names.iter().find(|name| !holds_types(name)) else {
         return;
     };
     // Consider only the shapes (lists of field names) of operations that have this field. This
@@ -44,13 +46,14 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
         shapes
             .filter(|(names, shape)| names.contains(&name) && is_operation(shape))
             .flat_map(|(names, shape)| names.iter().copied().zip(shape.iter().copied()))
-            .filter(|(other, _)| *other != name)
+            .filter(|(other_name, _)| *other_name != name)
     };
     let function = other_fields().find(|(_, field)| *field == Field::Function);
-    let function_name = function.map(|(other, _)| other);
+    let function_name = function.map(|(other_name, _)| other_name);
     let is_operation_field = match function_name {
-        Some(other) => {
-            inferred_names(table, dialect, Field::Function).contains(&other) && holds_types(&other)
+        Some(other_name) => {
+            names_with_inferred_meaning(table, dialect, Field::Function).contains(&other_name)
+                && holds_types(&other_name)
         }
         None => other_fields().any(|(_, field)| {
             matches!(
@@ -61,21 +64,21 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     };
     if is_operation_field {
         dialect.revise_field(table.cells.interned(name), Field::Function);
-        if let Some(other) = function_name {
-            dialect.revise_field(table.cells.interned(other), Field::Kind);
+        if let Some(other_name) = function_name {
+            dialect.revise_field(table.cells.interned(other_name), Field::Kind);
         }
     }
 }
 
 /// Reinterprets fields such as `return` that were assumed to be end times. The assumption is wrong
 /// if the file has separate invocation entries, unless those entries are timed by a start field.
-pub(super) fn infer_ends(table: &Table, dialect: &mut Dialect) {
+pub(super) fn revise_end_fields(table: &Table, dialect: &mut Dialect) {
     let is_timed_by_start =
         |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);
-    if !dialect.has_invocations() || meanings(table, dialect).iter().any(is_timed_by_start) {
+    if !dialect.has_invocations() || shape_meanings(table, dialect).iter().any(is_timed_by_start) {
         return;
     }
-    for name in inferred_names(table, dialect, Field::End) {
+    for name in names_with_inferred_meaning(table, dialect, Field::End) {
         let name = table.cells.interned(name);
         let is_answer = name.eq_ignore_ascii_case("return");
         dialect.revise_field(

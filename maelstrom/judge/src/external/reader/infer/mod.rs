@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 
 use foldhash::HashSet;
 
-use self::names::classify;
+use self::names::classify_field_name;
 use super::dialect::Dialect;
 use super::field::Field;
 use super::parse::Table;
@@ -46,27 +46,27 @@ const TYPES: [(Kind, &str); 4] = [
 
 /// Returns a copy of `user_dialect`, extended with a meaning for every known field and entry type
 /// in the table.
-pub(super) fn fields(table: &Table, user_dialect: &Dialect) -> Dialect {
+pub(super) fn infer_dialect(table: &Table, user_dialect: &Dialect) -> Dialect {
     let mut dialect = user_dialect.clone();
     for name in table.names() {
         infer_field(table.cells.interned(name), &mut dialect);
     }
     layout::infer_operation_field(table, &mut dialect);
-    infer_requests(table, &mut dialect);
+    infer_nested_request_fields(table, &mut dialect);
     infer_types(table, &mut dialect);
-    layout::infer_ends(table, &mut dialect);
+    layout::revise_end_fields(table, &mut dialect);
     dialect
 }
 
 fn infer_field(name: &str, dialect: &mut Dialect) {
-    let (field, rank) = classify(name);
+    let (field, rank) = classify_field_name(name);
     if field != Field::Other {
         dialect.infer_field(name, field, rank);
     }
 }
 
 /// Returns the meaning of each field in each row shape (list of field names).
-fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
+fn shape_meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
     let field = |name: &u32| {
         dialect
             .field(table.cells.interned(*name))
@@ -81,9 +81,13 @@ fn meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
 
 /// Returns the distinct values of the selected fields. `select` receives the meaning of a field and
 /// the meanings of all fields in its entry.
-fn values(table: &Table, dialect: &Dialect, select: impl Fn(Field, &[Field]) -> bool) -> Vec<Cell> {
-    let shapes = meanings(table, dialect);
-    values_of(table, |shape, name| {
+fn distinct_values(
+    table: &Table,
+    dialect: &Dialect,
+    select: impl Fn(Field, &[Field]) -> bool,
+) -> Vec<Cell> {
+    let shapes = shape_meanings(table, dialect);
+    distinct_values_by_name(table, |shape, name| {
         let field = dialect.field(table.cells.interned(name));
         select(field.unwrap_or(Field::Other), &shapes[shape])
     })
@@ -91,11 +95,11 @@ fn values(table: &Table, dialect: &Dialect, select: impl Fn(Field, &[Field]) -> 
 
 /// Returns the distinct values of the selected fields. `select` receives the index of a shape and
 /// an interned name.
-fn values_of(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
+fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
     let columns: Vec<Vec<usize>> = (table.shapes.iter().enumerate())
         .map(|(shape, names)| {
             (0..names.len())
-                .filter(|at| select(shape, names[*at]))
+                .filter(|column| select(shape, names[*column]))
                 .collect()
         })
         .collect();
@@ -104,11 +108,11 @@ fn values_of(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
         return values;
     }
     // Most rows repeat one of the last two values, and comparing with them is faster than a set lookup.
-    let mut recent = [Cell::ABSENT; 2];
+    let mut recent_values = [Cell::ABSENT; 2];
     for row in table.rows() {
-        for value in columns[row.shape].iter().map(|at| row.values[*at]) {
-            if !recent.contains(&value) {
-                recent = [value, recent[0]];
+        for value in columns[row.shape].iter().map(|column| row.values[*column]) {
+            if !recent_values.contains(&value) {
+                recent_values = [value, recent_values[0]];
                 values.extend(seen.insert(value).then_some(value));
             }
         }
@@ -118,7 +122,7 @@ fn values_of(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
 
 /// Infers the meanings of the fields inside requests such as `{"input": {"op": "put"}}` and
 /// `{"op": {"Insert": {"key": 1}}}`.
-fn infer_requests(table: &Table, dialect: &mut Dialect) {
+fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
     if !table.cells.has_others() {
         return;
     }
@@ -126,7 +130,7 @@ fn infer_requests(table: &Table, dialect: &mut Dialect) {
         field == Field::Function || (field == Field::Value && !shape.contains(&Field::Function))
     };
     let mut names = BTreeSet::new();
-    for cell in values(table, dialect, may_be_request) {
+    for cell in distinct_values(table, dialect, may_be_request) {
         let Some(map) = table.cells.as_other(cell).and_then(Value::as_map) else {
             continue;
         };
@@ -142,7 +146,7 @@ fn infer_requests(table: &Table, dialect: &mut Dialect) {
 }
 
 /// Returns the entry type that a value denotes, or `None` if the value is not recognized.
-fn known_type(table: &Table, cell: Cell) -> Option<Kind> {
+fn recognize_entry_type(table: &Table, cell: Cell) -> Option<Kind> {
     match (cell.as_int(), cell) {
         // Porcupine records the type as a number, or as a bool that is true for a return.
         (Some(0), _) | (_, Cell::FALSE) => Some(Kind::Invoke),
@@ -152,15 +156,24 @@ fn known_type(table: &Table, cell: Cell) -> Option<Kind> {
 }
 
 fn infer_types(table: &Table, dialect: &mut Dialect) {
-    let word_with_kind = |cell: Cell| Some((table.cells.value(cell), known_type(table, cell)?));
-    let words = values(table, dialect, |field, _| field == Field::Kind);
+    let word_with_kind =
+        |cell: Cell| Some((table.cells.value(cell), recognize_entry_type(table, cell)?));
+    let words = distinct_values(table, dialect, |field, _| field == Field::Kind);
     let mut types: Vec<_> = words.into_iter().filter_map(word_with_kind).collect();
     // A status can mark an invocation, unless the entry has a type or holds both an invocation and
     // its completion.
-    if meanings(table, dialect).concat().contains(&Field::Status) {
-        let statuses = values(table, dialect, |field, _| field == Field::Status).into_iter();
-        let has_spans = meanings(table, dialect).concat().contains(&Field::Start);
-        let statuses = statuses.filter(|it| !has_spans || table.cells.as_name(*it).is_some());
+    if shape_meanings(table, dialect)
+        .concat()
+        .contains(&Field::Status)
+    {
+        let statuses =
+            distinct_values(table, dialect, |field, _| field == Field::Status).into_iter();
+        let has_single_entry_operations = shape_meanings(table, dialect)
+            .concat()
+            .contains(&Field::Start);
+        let statuses = statuses.filter(|status| {
+            !has_single_entry_operations || table.cells.as_name(*status).is_some()
+        });
         types.extend(
             statuses
                 .filter_map(word_with_kind)

@@ -1,7 +1,7 @@
 //! The known field names. Any other name must be declared with `--field`.
 
 use crate::edn::look_up;
-use crate::external::reader::field::{Field, Rank, UNITS, words};
+use crate::external::reader::field::{Field, Rank, TIME_UNITS, split_words};
 
 /// Jepsen's field names.
 const JEPSEN_NAMES: [(&str, Field); 7] = [
@@ -60,7 +60,7 @@ const COMMON_NAMES: [(Field, &str); 18] = [
     (Field::Condition, "acquired granted locked swapped"),
     (Field::Failure, "failed aborted rejected refused"),
     (
-        Field::Open,
+        Field::Indeterminate,
         "timeout timedout unknown indeterminate crashed",
     ),
     (Field::Found, "found exists"),
@@ -76,7 +76,7 @@ const COMMON_NAMES: [(Field, &str); 18] = [
 ];
 
 /// Names that are used only for arguments.
-const ARGUMENTS: [(Field, &str); 3] = [
+const ARGUMENT_NAMES: [(Field, &str); 3] = [
     (Field::Value, "arg args argument arguments input in params"),
     (
         Field::Expected,
@@ -111,30 +111,32 @@ const TIME_WORDS: &str =
     "timestamp timeofday datetime time ts at t when date clock wall relative monotonic";
 
 /// Returns the meaning of a field name, and how certain that meaning is.
-pub(in crate::external) fn classify(name: &str) -> (Field, Rank) {
+pub(in crate::external) fn classify_field_name(name: &str) -> (Field, Rank) {
     if name == "edn" {
-        return (Field::Edn, Rank::Usual);
+        return (Field::Edn, Rank::Jepsen);
     }
-    let mut usual = JEPSEN_NAMES.iter();
-    if let Some((_, field)) = usual.find(|(usual, _)| name.eq_ignore_ascii_case(usual)) {
-        return (*field, Rank::Usual);
+    let mut jepsen_names = JEPSEN_NAMES.iter();
+    if let Some((_, field)) =
+        jepsen_names.find(|(jepsen_name, _)| name.eq_ignore_ascii_case(jepsen_name))
+    {
+        return (*field, Rank::Jepsen);
     }
     let tables: [(&[_], Rank); 3] = [
         (&COMMON_NAMES, Rank::Common),
-        (&ARGUMENTS, Rank::Argument),
-        (&FALLBACK_NAMES, Rank::Possible),
+        (&ARGUMENT_NAMES, Rank::Argument),
+        (&FALLBACK_NAMES, Rank::Fallback),
     ];
     let mut tables = tables.into_iter();
     let table_match = tables.find_map(|(table, rank)| Some((look_up(table, name)?, rank)));
     table_match.unwrap_or_else(|| {
-        let words = words(name);
-        let field = identifier(&words).or_else(|| time(words));
+        let words = split_words(name);
+        let field = classify_identifier(&words).or_else(|| classify_time(words));
         (field.unwrap_or(Field::Other), Rank::Common)
     })
 }
 
 /// Classifies a name such as `lock_id` or `queueName` by its stem, here `lock` or `queue`.
-fn identifier(words: &[String]) -> Option<Field> {
+fn classify_identifier(words: &[String]) -> Option<Field> {
     let name = words.concat();
     let mut suffixes = ["id", "name", "key"].into_iter();
     let stem = suffixes.find_map(|suffix| name.strip_suffix(suffix))?;
@@ -146,16 +148,16 @@ fn identifier(words: &[String]) -> Option<Field> {
 
 /// Classifies the name of a time field. A unit must be a separate word, as in `end_ms`, `tsMs` and
 /// `time (ms)`.
-fn time(mut words: Vec<String>) -> Option<Field> {
+fn classify_time(mut words: Vec<String>) -> Option<Field> {
     let full_name = words.concat();
-    let has_unit = look_up(&UNITS, words.last()?).is_some();
+    let has_unit = look_up(&TIME_UNITS, words.last()?).is_some();
     words.truncate(words.len() - usize::from(has_unit));
-    words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time| time != word));
+    words.retain(|word| word != "unix" && TIME_WORDS.split(' ').all(|time_word| time_word != word));
     let rest = words.concat();
     // Some tools join the words, as in `starttime`.
     let stems = TIME_WORDS
         .split(' ')
-        .filter_map(|time| rest.strip_suffix(time));
+        .filter_map(|time_word| rest.strip_suffix(time_word));
     stems.chain([&*rest]).find_map(|stem| match stem {
         "" | "wall" | "relative" => Some(Field::Time),
         _ => look_up(&COMMON_NAMES, stem)

@@ -15,7 +15,8 @@ impl Transcript {
     /// and cannot be used. Indices are also useless if each entry holds both an invocation and its
     /// completion, because they do not show which operations overlap.
     pub(in crate::external) fn infer_order_by_index(&mut self) {
-        if self.dialect.order().is_some() || self.has_spans || !self.has_indices() {
+        if self.dialect.order().is_some() || self.has_single_entry_operations || !self.has_indices()
+        {
             return;
         }
         let indices = self.entries.iter().map(|entry| entry.index);
@@ -41,12 +42,12 @@ impl Transcript {
     /// already be numbered.
     pub(in crate::external) fn infer_order_by_time(&mut self) {
         let is_order_unset = self.dialect.order().is_none();
-        self.obstacle = (self.missing_start_or_end_hint())
+        self.fatal_problem = (self.missing_start_or_end_hint())
             .or_else(|| is_order_unset.then(|| self.time_field_hint())?);
-        if self.has_spans {
+        if self.has_single_entry_operations {
             return self.dialect.infer_order(Order::Time, false);
         }
-        if self.dialect.is_order_given() || self.is_in_time_order() {
+        if self.dialect.is_order_declared() || self.is_in_time_order() {
             return self.dialect.infer_order(Order::File, false);
         }
         let is_concatenated = is_concatenated(&self.entries);
@@ -58,11 +59,12 @@ impl Transcript {
             self.keep_file_order("times");
         } else {
             self.dialect.infer_order(Order::Time, self.has_indices());
-            let ignore = option("field", "ignore", self.cells.interned(self.time_name));
+            let ignore_option =
+                option("field", "ignore", self.cells.interned(self.time_field_name));
             self.notes.extend((!is_concatenated).then(|| {
                 format!(
                     "the entries were put into the order of their times; if the clocks of clients differ and the \
-                     file has the true order, use {ignore}"
+                     file has the true order, use {ignore_option}"
                 )
             }));
         }
@@ -78,19 +80,18 @@ impl Transcript {
 
     /// Returns whether the file is already in time order, or has client entries without a time.
     fn is_in_time_order(&self) -> bool {
-        let clients = || self.entries.iter().filter(|entry| entry.client().is_some());
-        clients().is_sorted_by_key(|entry| entry.moment)
-            || clients().any(|entry| entry.moment.is_none())
+        let client_entries = || self.entries.iter().filter(|entry| entry.client().is_some());
+        client_entries().is_sorted_by_key(|entry| entry.timestamp)
+            || client_entries().any(|entry| entry.timestamp.is_none())
     }
 
     /// Returns whether the history is well-formed in file order, but not in time order.
     fn is_time_order_malformed(&self) -> bool {
-        let mut latest = HashMap::default();
-        let each_client_ascends = self
-            .entries
-            .iter()
-            .all(|entry| latest.insert(entry.process, entry.moment) <= Some(entry.moment));
-        if each_client_ascends || !is_well_formed(&self.entries) {
+        let mut latest_time_by_client = HashMap::default();
+        let are_times_sorted_per_client = self.entries.iter().all(|entry| {
+            latest_time_by_client.insert(entry.process, entry.timestamp) <= Some(entry.timestamp)
+        });
+        if are_times_sorted_per_client || !is_well_formed(&self.entries) {
             return false;
         }
         let mut sorted = self.entries.clone();
@@ -109,7 +110,7 @@ fn is_concatenated(entries: &[Entry]) -> bool {
         .peekable();
     while let Some(mut last) = client_entries.next() {
         let mut clients = BTreeSet::from([last.process.bits()]);
-        while let Some(next) = client_entries.next_if(|next| last.moment <= next.moment) {
+        while let Some(next) = client_entries.next_if(|next| last.timestamp <= next.timestamp) {
             clients.insert(next.process.bits());
             last = next;
         }

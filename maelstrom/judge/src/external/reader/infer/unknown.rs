@@ -9,7 +9,7 @@ use foldhash::HashSet;
 
 use crate::edn::Cell;
 use crate::external::reader::choice::option;
-use crate::external::reader::time::Stamp;
+use crate::external::reader::time::RawTime;
 use crate::external::reader::{Entry, Field, Transcript};
 use crate::history::Kind;
 
@@ -20,31 +20,34 @@ impl Transcript {
         let fields = self
             .extra
             .iter()
-            .filter(|it| matches!(it.field, Field::Other | Field::Label));
+            .filter(|field| matches!(field.field, Field::Other | Field::Label));
         let names = fields.map(|field| field.name);
         names.filter(|name| seen.insert(*name)).collect()
     }
 
     /// Returns the value of the additional field with this name.
-    pub(crate) fn named_field(&self, entry: &Entry, name: u32) -> Cell {
-        let found = self.extra(entry).find(|field| field.name == name);
+    pub(crate) fn field_value_by_name(&self, entry: &Entry, name: u32) -> Cell {
+        let found = self.extra_fields(entry).find(|field| field.name == name);
         found.map_or(Cell::ABSENT, |field| field.value)
     }
 
     /// Returns a copy of the transcript in which the unknown field `name` has this meaning.
-    pub(crate) fn with_field(&self, name: u32, meaning: Field) -> Transcript {
+    pub(crate) fn with_field_meaning(&self, name: u32, meaning: Field) -> Transcript {
         let mut copy = self.clone();
-        copy.meanings[meaning as usize] = true;
+        copy.has_extra_field[meaning as usize] = true;
         for field in copy.extra.iter_mut().filter(|field| field.name == name) {
             field.field = meaning;
         }
         // A second key field is combined with the first.
         for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
-            if let Some(position) = self.position_of(entry, Field::Key) {
-                let parts = [self.named_field(entry, name), self.extra[position].value];
+            if let Some(position) = self.field_position(entry, Field::Key) {
+                let parts = [
+                    self.field_value_by_name(entry, name),
+                    self.extra[position].value,
+                ];
                 let key = copy.cells.sequence(&parts, true);
                 let fields = copy.extra[entry.extra as usize..].iter_mut();
-                for field in fields.take_while(|it| it.first == entry.extra) {
+                for field in fields.take_while(|field| field.first == entry.extra) {
                     if field.field == Field::Key {
                         field.value = key;
                     }
@@ -58,7 +61,7 @@ impl Transcript {
             let holds_value = meaning == Field::Value
                 || (meaning == Field::Answer && entry.kind != Some(Kind::Invoke));
             if holds_value {
-                entry.value = self.named_field(original, name).or(entry.value);
+                entry.value = self.field_value_by_name(original, name).or(entry.value);
             }
             entry.has_single_value &= meaning != Field::Answer;
         }
@@ -69,8 +72,9 @@ impl Transcript {
     }
 
     /// Parses an additional field as a time.
-    fn time_in(&self, entry: &Entry, name: u32) -> Option<f64> {
-        Stamp::of(self.named_field(entry, name), None, &self.cells).map(Stamp::as_float)
+    fn parse_time_field(&self, entry: &Entry, name: u32) -> Option<f64> {
+        RawTime::parse(self.field_value_by_name(entry, name), None, &self.cells)
+            .map(RawTime::as_float)
     }
 
     /// Returns a message if each entry seems to hold both an invocation and its completion, but the start or end
@@ -78,7 +82,7 @@ impl Transcript {
     /// would be valid.
     pub(in crate::external) fn missing_start_or_end_hint(&self) -> Option<String> {
         let advice = "entries for whole operations need both times";
-        if self.has_spans && !self.has_ends {
+        if self.has_single_entry_operations && !self.has_end_times {
             return Some(format!(
                 "{advice}: name the second one with --field end=NAME"
             ));
@@ -88,25 +92,34 @@ impl Transcript {
         }
         let entries = || self.entries.iter().filter(|entry| entry.client().is_some());
         let first = entries().next()?;
-        let fields = || self.extra(first).filter(|it| it.field != Field::Ignored);
+        let fields = || {
+            self.extra_fields(first)
+                .filter(|field| field.field != Field::Ignored)
+        };
         let names = || fields().map(|field| field.name);
-        let times = |a, b| entries().map(move |entry| [a, b].map(|it| self.time_in(entry, it)));
+        let times = |start, end| {
+            entries().map(move |entry| [start, end].map(|name| self.parse_time_field(entry, name)))
+        };
         // Two fields look like a start and an end if no operation ends before it begins, and some
         // operation begins after the first one has ended.
-        let are_start_and_end = |&[a, b]: &[u32; 2]| {
-            times(a, b).all(|[a, b]| a.is_some() && (a <= b || b.is_none()))
-                && times(a, b).any(|[a, b]| a < b)
-                && times(a, b).any(|[a, _]| a > self.time_in(first, b))
+        let are_start_and_end = |&[start, end]: &[u32; 2]| {
+            times(start, end).all(|[start, end]| start.is_some() && (start <= end || end.is_none()))
+                && times(start, end).any(|[start, end]| start < end)
+                && times(start, end).any(|[start, _]| start > self.parse_time_field(first, end))
         };
-        let mut pairs = names().flat_map(|a| names().map(move |b| [a, b]));
-        if let Some(ends) = pairs.find(are_start_and_end) {
-            let [a, b] = ends.map(|name| self.cells.interned(name));
-            let [start, end] = [option("field", "start", a), option("field", "end", b)];
+        let mut pairs = names().flat_map(|start| names().map(move |end| [start, end]));
+        if let Some(field_pair) = pairs.find(are_start_and_end) {
+            let [start_name, end_name] = field_pair.map(|name| self.cells.interned(name));
+            let [start, end] = [
+                option("field", "start", start_name),
+                option("field", "end", end_name),
+            ];
             return Some(format!(
-                "{advice}; if they are {a:?} and {b:?}, use {start} {end}"
+                "{advice}; if they are {start_name:?} and {end_name:?}, use {start} {end}"
             ));
         }
-        let has_end = Stamp::of(self.field(first, Field::End), None, &self.cells).is_some();
+        let has_end =
+            RawTime::parse(self.field_value(first, Field::End), None, &self.cells).is_some();
         has_end.then(|| format!("{advice}: name the first one with --field start=NAME"))
     }
 
@@ -114,31 +127,33 @@ impl Transcript {
     /// holds numbers or dates that increase for each client, and the file is grouped by client or
     /// by operation.
     pub(in crate::external) fn time_field_hint(&self) -> Option<String> {
-        if !self.has(&[Field::Other]) || self.entries.iter().any(|it| !it.moment.is_none()) {
+        if !self.has_any_field(&[Field::Other])
+            || self.entries.iter().any(|entry| !entry.timestamp.is_none())
+        {
             return None;
         }
         let entries = self.entries.iter().filter(|entry| entry.client().is_some());
         let entries: Vec<&Entry> = entries.collect();
         let is_same_client = |a: &&Entry, b: &&Entry| a.process == b.process;
-        let count = (entries.iter().map(|entry| entry.process))
+        let client_count = (entries.iter().map(|entry| entry.process))
             .collect::<HashSet<Cell>>()
             .len();
         let are_overlapping =
             |pair: &[&Entry]| pair.iter().all(|entry| entry.kind == Some(Kind::Invoke));
-        let is_grouped = entries.chunk_by(is_same_client).count() == count
+        let is_grouped = entries.chunk_by(is_same_client).count() == client_count
             || !entries.windows(2).any(are_overlapping);
-        if count < 2 || count == entries.len() || !is_grouped {
+        if client_count < 2 || client_count == entries.len() || !is_grouped {
             return None;
         }
         let mut by_client = entries.clone();
         by_client.sort_by_key(|entry| entry.client());
         let clients: Vec<&[&Entry]> = by_client.chunk_by(is_same_client).collect();
         let is_time = |name: &u32| {
-            let time = |entry: &&Entry| self.time_in(entry, *name);
+            let time = |entry: &&Entry| self.parse_time_field(entry, *name);
             let is_ascending = |client_entries: &&[&Entry]| {
                 time(&client_entries[0]).is_some() && client_entries.iter().map(time).is_sorted()
             };
-            let advances = |client_entries: &&[&Entry]| {
+            let does_time_advance = |client_entries: &&[&Entry]| {
                 time(&client_entries[0]) < client_entries.last().and_then(time)
             };
             // Numbers that restart for each client are sequence numbers, not times.
@@ -146,7 +161,7 @@ impl Transcript {
                 .iter()
                 .any(|client_entries| time(&client_entries[0]) != time(&entries[0]));
             clients.iter().all(is_ascending)
-                && clients.iter().any(advances)
+                && clients.iter().any(does_time_advance)
                 && have_different_starts
                 && !entries.iter().map(time).is_sorted()
         };

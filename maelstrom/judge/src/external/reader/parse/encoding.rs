@@ -9,11 +9,11 @@ use std::str::Utf8Error;
 
 use anyhow::{Error, Result, anyhow, bail, ensure};
 
-use super::format::not_a_history;
+use super::format::not_a_history_error;
 
 /// The unsupported compression formats, each with its magic bytes, its name and its decompression
 /// command.
-const COMPRESSED: [(&[u8], &str, &str); 5] = [
+const UNSUPPORTED_COMPRESSION_FORMATS: [(&[u8], &str, &str); 5] = [
     (b"\x28\xb5\x2f\xfd", "zstd", "zstd -dc"),
     (b"\xfd7zXZ\0", "xz", "xz -dc"),
     (b"BZh", "bzip2", "bzip2 -dc"),
@@ -22,7 +22,7 @@ const COMPRESSED: [(&[u8], &str, &str); 5] = [
 ];
 
 /// The number of leading bytes that identify an encoding.
-const MAGIC_BYTES: u64 = 8;
+const MAGIC_LENGTH: u64 = 8;
 
 /// The maximum length of the text that [`read_text`] returns, in bytes. Test suite files, fault
 /// schedules and node lists are far shorter.
@@ -30,7 +30,7 @@ pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
 /// The maximum number of gzip layers. A download can add a second layer. The limit prevents an endless
 /// loop on a file that decompresses to itself.
-const GZIP_LAYERS: usize = 3;
+const MAX_GZIP_LAYERS: usize = 3;
 
 /// The number of bytes of UTF-16 that are decoded at a time.
 const UTF16_CHUNK_BYTES: u64 = 1 << 16;
@@ -43,7 +43,7 @@ const UTF16_CHUNK_BYTES: u64 = 1 << 16;
 /// [`MAX_TEXT_BYTES`].
 pub fn read_text(path: &Path) -> Result<String> {
     let mut bytes = Vec::new();
-    stream(File::open(path)?)?
+    decoding_reader(File::open(path)?)?
         .take(MAX_TEXT_BYTES as u64 + 1)
         .read_to_end(&mut bytes)?;
     ensure!(
@@ -51,7 +51,8 @@ pub fn read_text(path: &Path) -> Result<String> {
         "the file is longer than the limit of {} MiB",
         MAX_TEXT_BYTES >> 20
     );
-    String::from_utf8(bytes).map_err(|error| invalid(error.as_bytes(), error.utf8_error(), 0))
+    String::from_utf8(bytes)
+        .map_err(|error| invalid_utf8_error(error.as_bytes(), error.utf8_error(), 0))
 }
 
 /// Wraps a reader so that it yields decompressed UTF-8.
@@ -59,30 +60,34 @@ pub fn read_text(path: &Path) -> Result<String> {
 /// # Errors
 ///
 /// Returns an error with advice if the encoding or compression is not supported.
-pub(in crate::external) fn stream<'a>(from: impl Read + 'a) -> Result<Box<dyn Read + 'a>> {
-    decode(Box::new(from), GZIP_LAYERS)
+pub(in crate::external) fn decoding_reader<'a>(
+    input: impl Read + 'a,
+) -> Result<Box<dyn Read + 'a>> {
+    decode(Box::new(input), MAX_GZIP_LAYERS)
 }
 
-fn decode<'a>(mut from: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dyn Read + 'a>> {
-    let mut start = Vec::new();
-    from.by_ref().take(MAGIC_BYTES).read_to_end(&mut start)?;
-    if start.starts_with(&[0x1f, 0x8b]) {
+fn decode<'a>(mut input: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dyn Read + 'a>> {
+    let mut header = Vec::new();
+    input.by_ref().take(MAGIC_LENGTH).read_to_end(&mut header)?;
+    if header.starts_with(&[0x1f, 0x8b]) {
         ensure!(
             gzip_layers > 0,
-            "the file is gzipped more than {GZIP_LAYERS} times"
+            "the file is gzipped more than {MAX_GZIP_LAYERS} times"
         );
-        let compressed_stream: Box<dyn Read + 'a> = Box::new(Cursor::new(start).chain(from));
-        let inner = Gunzip(flate2::read::MultiGzDecoder::new(compressed_stream));
+        let compressed_stream: Box<dyn Read + 'a> = Box::new(Cursor::new(header).chain(input));
+        let inner = GzipDecoder(flate2::read::MultiGzDecoder::new(compressed_stream));
         return decode(Box::new(inner), gzip_layers - 1);
     }
-    let compressed = COMPRESSED.iter().find(|(mark, ..)| start.starts_with(mark));
-    if let Some((_, name, command)) = compressed {
+    let compression_format = UNSUPPORTED_COMPRESSION_FORMATS
+        .iter()
+        .find(|(magic, ..)| header.starts_with(magic));
+    if let Some((_, name, command)) = compression_format {
         bail!("the file is compressed with {name}: decompress it first, with `{command} FILE`");
     }
-    if start.starts_with(b"JEPSEN") {
+    if header.starts_with(b"JEPSEN") {
         bail!("this is Jepsen's binary format: pass the history.edn of the same run");
     }
-    let (skipped, units): (usize, fn([u8; 2]) -> u16) = match &start[..] {
+    let (bom_length, decode_unit): (usize, fn([u8; 2]) -> u16) = match &header[..] {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
             bail!("the file is in UTF-32: save it as UTF-8")
         }
@@ -92,28 +97,28 @@ fn decode<'a>(mut from: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dy
         [1..=127, 0, ..] => (0, u16::from_le_bytes),
         [0, 1..=127, ..] => (0, u16::from_be_bytes),
         [0xef, 0xbb, 0xbf, text @ ..] => {
-            return Ok(Box::new(Cursor::new(text.to_vec()).chain(from)));
+            return Ok(Box::new(Cursor::new(text.to_vec()).chain(input)));
         }
-        _ => return Ok(Box::new(Cursor::new(start).chain(from))),
+        _ => return Ok(Box::new(Cursor::new(header).chain(input))),
     };
-    Ok(Box::new(Utf16 {
-        source: from,
-        unit: units,
-        undecoded: start[skipped..].to_vec(),
+    Ok(Box::new(Utf16Decoder {
+        source: input,
+        decode_unit,
+        undecoded: header[bom_length..].to_vec(),
         decoded: Cursor::default(),
     }))
 }
 
 /// Decodes UTF-16 in chunks, so that the size limits are enforced before the whole file is in
 /// memory.
-struct Utf16<R> {
+struct Utf16Decoder<R> {
     source: R,
-    unit: fn([u8; 2]) -> u16,
+    decode_unit: fn([u8; 2]) -> u16,
     undecoded: Vec<u8>,
     decoded: Cursor<Vec<u8>>,
 }
 
-impl<R: Read> Read for Utf16<R> {
+impl<R: Read> Read for Utf16Decoder<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.decoded.read(buffer)?;
         if count > 0 || buffer.is_empty() {
@@ -124,7 +129,7 @@ impl<R: Read> Read for Utf16<R> {
         let mut units: Vec<u16> = self
             .undecoded
             .chunks_exact(2)
-            .map(|pair| (self.unit)([pair[0], pair[1]]))
+            .map(|pair| (self.decode_unit)([pair[0], pair[1]]))
             .collect();
         // The second half of a surrogate pair may be in the next chunk.
         units.pop_if(|unit| !is_last && (0xd800..0xdc00).contains(unit));
@@ -139,12 +144,11 @@ impl<R: Read> Read for Utf16<R> {
 }
 
 /// A gzip decoder whose errors explain that the file is damaged.
-struct Gunzip<R: Read>(flate2::read::MultiGzDecoder<R>);
+struct GzipDecoder<R: Read>(flate2::read::MultiGzDecoder<R>);
 
-impl<R: Read> Read for Gunzip<R> {
+impl<R: Read> Read for GzipDecoder<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = self.0.read(buffer);
-        read.map_err(|error| {
+        self.0.read(buffer).map_err(|error| {
             io::Error::other(format!(
                 "the file is gzipped, but is damaged or cut off: {error}"
             ))
@@ -154,24 +158,24 @@ impl<R: Read> Read for Gunzip<R> {
 
 /// Returns the error for bytes that are not valid UTF-8. `lines_before` is the number of lines that
 /// precede them.
-pub(super) fn invalid(bytes: &[u8], error: Utf8Error, lines_before: u32) -> Error {
-    let valid = error.valid_up_to();
+pub(super) fn invalid_utf8_error(bytes: &[u8], error: Utf8Error, lines_before: u32) -> Error {
+    let valid_length = error.valid_up_to();
     let is_text = |byte: &u8| *byte >= b' ' || byte.is_ascii_whitespace();
     if !bytes.iter().take(1000).all(is_text) {
-        return not_a_history("it is binary data");
+        return not_a_history_error("it is binary data");
     }
     anyhow!(
         "line {} is not UTF-8, because of the byte 0x{:02x}: the file is in an older encoding, such as Windows-1252. \
          Save it as UTF-8",
-        lines_before + lines(&bytes[..valid]) + 1,
-        bytes[valid],
+        lines_before + count_line_endings(&bytes[..valid_length]) + 1,
+        bytes[valid_length],
     )
 }
 
 /// Counts the line endings, which can be LF, CRLF or CR.
-pub(super) fn lines(bytes: &[u8]) -> u32 {
-    let ends = bytes.iter().enumerate().filter(|(at, byte)| {
-        **byte == b'\n' || (**byte == b'\r' && bytes.get(at + 1) != Some(&b'\n'))
+pub(super) fn count_line_endings(bytes: &[u8]) -> u32 {
+    let line_endings = bytes.iter().enumerate().filter(|(index, byte)| {
+        **byte == b'\n' || (**byte == b'\r' && bytes.get(index + 1) != Some(&b'\n'))
     });
-    ends.count() as u32
+    line_endings.count() as u32
 }

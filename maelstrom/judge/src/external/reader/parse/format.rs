@@ -2,10 +2,10 @@
 
 use anyhow::{Error, Result, anyhow};
 
-use super::scan::{START, Scanner};
+use super::scan::{START_POSITION, Scanner};
 use crate::edn::{Notation, Value};
 use crate::external::reader::field::Field;
-use crate::external::reader::infer::names::classify;
+use crate::external::reader::infer::names::classify_field_name;
 
 /// The maximum length of an excerpt in an error message, in characters.
 const MAX_EXCERPT_LENGTH: usize = 40;
@@ -23,28 +23,28 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
     {
         start += line.len();
         let rest = text[start..].trim_start();
-        let mut scanner = Scanner::new(rest, Notation::Edn, START);
+        let mut scanner = Scanner::new(rest, Notation::Edn, START_POSITION);
         match scanner.skip_to_next_entry() {
             Ok(None) if start == 0 => return Ok((Notation::Edn, 0)),
             Ok(Some(b'{')) if start == 0 || rest.starts_with(['{', '[', '(', '#']) => {
                 let map = scanner.reader.rest();
                 if map[1..].trim_start().starts_with('\'') {
-                    return Err(not_a_history(
+                    return Err(not_a_history_error(
                         "it has single quotes, as Python prints a dict; json.dumps writes JSON",
                     ));
                 }
-                return Ok((notation(map), start));
+                return Ok((detect_map_notation(map), start));
             }
             _ => {}
         }
     }
     let line = text.trim_start().lines().next().unwrap_or_default();
     let excerpt: String = line.chars().take(MAX_EXCERPT_LENGTH).collect();
-    Err(not_a_history(&format!("it begins with {excerpt:?}")))
+    Err(not_a_history_error(&format!("it begins with {excerpt:?}")))
 }
 
 /// Detects the notation of a map.
-fn notation(map: &str) -> Notation {
+fn detect_map_notation(map: &str) -> Notation {
     let key = map[1..].trim_start().strip_prefix('"');
     let after_key = key.and_then(|key| Some(key.split_once('"')?.1));
     // In EDN, a colon belongs to the keyword that follows it: {"type" :invoke}.
@@ -64,7 +64,7 @@ pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     }
     let fields = value.as_map()?.iter();
     let mut fields = fields.filter_map(|(name, value)| Some((name.as_name()?, value)));
-    let is_function = |name| classify(name).0 == Field::Function;
+    let is_function = |name| classify_field_name(name).0 == Field::Function;
     if fields.clone().any(|(name, _)| is_function(name)) {
         return Some(String::new());
     }
@@ -73,9 +73,9 @@ pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
 
 /// Returns the error for a file that is not a history. The message describes the formats that Eddy
 /// reads.
-pub(in crate::external) fn not_a_history(found: &str) -> Error {
+pub(in crate::external) fn not_a_history_error(reason: &str) -> Error {
     anyhow!(
-        "this is not a history: {found}. Eddy reads the invocations and completions of operations as EDN, such as \
+        "this is not a history: {reason}. Eddy reads the invocations and completions of operations as EDN, such as \
          {{:type :invoke, :process 0, :f :read, :value nil}}, or as JSON, such as {{\"type\": \"invoke\", \
          \"process\": 0, \"f\": \"read\", \"value\": null}}, plain or gzipped"
     )

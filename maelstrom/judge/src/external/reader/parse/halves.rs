@@ -10,7 +10,7 @@ use anyhow::Result;
 use super::Table;
 use super::format;
 use super::scan::Position;
-use super::source::Chunks;
+use super::source::ChunkBuffer;
 use crate::edn::Notation;
 
 /// The minimum size of a file that is parsed on two threads, in bytes.
@@ -27,17 +27,17 @@ const STACK_BYTES: usize = 64 << 20;
 /// Returns `None` if the file must be parsed sequentially instead. That happens if the file is too
 /// small, compressed or not in UTF-8, or if no line near the middle begins with an entry. It also
 /// happens on a syntax error, which the sequential parser then reports.
-pub(in crate::external) fn read(path: &Path, min_bytes: u64) -> Result<Option<Table>> {
+pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Result<Option<Table>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
     if !metadata.is_file() || metadata.len() < min_bytes {
         return Ok(None);
     }
-    let Some(middle) = entry_after(path, metadata.len() / 2)? else {
+    let Some(middle) = find_entry_after(path, metadata.len() / 2)? else {
         return Ok(None);
     };
     let mut first_half = file.take(middle);
-    let first = Chunks::first(&mut first_half)?;
+    let first = ChunkBuffer::read_first(&mut first_half)?;
     let Ok((notation, 0)) = first.text(0).and_then(format::detect) else {
         return Ok(None);
     };
@@ -45,7 +45,7 @@ pub(in crate::external) fn read(path: &Path, min_bytes: u64) -> Result<Option<Ta
         let second = thread::Builder::new()
             .stack_size(STACK_BYTES)
             .spawn_scoped(scope, || parse_second_half(path, middle, notation));
-        let first = first.read(&mut first_half, notation, 0);
+        let first = first.parse_entries(&mut first_half, notation, 0);
         (first, second.map(|second| second.join()))
     });
     // Both halves must parse, and the split must not fall inside a wrapper such as
@@ -58,7 +58,7 @@ pub(in crate::external) fn read(path: &Path, min_bytes: u64) -> Result<Option<Ta
 }
 
 /// Returns the position of the first line after `offset` that begins with a map.
-fn entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
+fn find_entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(offset))?;
     let mut bytes = Vec::new();
@@ -70,5 +70,5 @@ fn entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
 fn parse_second_half(path: &Path, start: u64, notation: Notation) -> Result<(Table, Position)> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(start))?;
-    Chunks::first(&mut file)?.read(&mut file, notation, 0)
+    ChunkBuffer::read_first(&mut file)?.parse_entries(&mut file, notation, 0)
 }

@@ -22,7 +22,7 @@ pub(in crate::external) struct Table {
     /// The distinct row shapes. A shape is a list of interned field names. Most files have one or
     /// two shapes.
     pub shapes: Vec<Vec<u32>>,
-    shape_numbers: HashMap<Vec<u32>, u32>,
+    shape_indices: HashMap<Vec<u32>, u32>,
     pub blocks: Vec<Block>,
     pub is_json: bool,
     /// The number of lines of prose before the first map.
@@ -77,7 +77,7 @@ impl Table {
     }
 
     fn push(&mut self, line: u32, names: &[u32], values: &[Cell]) {
-        let shape = self.shape(names);
+        let shape = self.intern_shape(names);
         if self
             .blocks
             .last()
@@ -95,29 +95,29 @@ impl Table {
         block.values.extend_from_slice(values);
     }
 
-    fn shape(&mut self, names: &[u32]) -> u32 {
-        if let Some(number) = self.shape_numbers.get(names) {
-            return *number;
+    fn intern_shape(&mut self, names: &[u32]) -> u32 {
+        if let Some(index) = self.shape_indices.get(names) {
+            return *index;
         }
-        let number = self.shapes.len() as u32;
+        let index = self.shapes.len() as u32;
         self.shapes.push(names.to_vec());
-        self.shape_numbers.insert(names.to_vec(), number);
-        number
+        self.shape_indices.insert(names.to_vec(), index);
+        index
     }
 
     /// Appends the rows of `rest`, adding `line_offset` to their line numbers.
-    fn append(&mut self, rest: Table, lines: u32) {
+    fn append(&mut self, rest: Table, line_offset: u32) {
         let remapping = self.cells.append(&rest.cells);
         let shapes: Vec<u32> = (rest.shapes.iter())
             .map(|names| {
-                self.shape(&Vec::from_iter(
+                self.intern_shape(&Vec::from_iter(
                     names.iter().map(|name| remapping.text(*name)),
                 ))
             })
             .collect();
         for mut block in rest.blocks {
             for (line, shape) in &mut block.rows {
-                (*line, *shape) = (*line + lines, shapes[*shape as usize]);
+                (*line, *shape) = (*line + line_offset, shapes[*shape as usize]);
             }
             for value in &mut block.values {
                 *value = remapping.cell(*value);

@@ -10,25 +10,25 @@ use foldhash::HashMap;
 
 use crate::edn::{Cell, Cells, Notation, ParseError, Place, Reader};
 use crate::external::reader::field::{Field, Rank};
-use crate::external::reader::infer::names::classify;
+use crate::external::reader::infer::names::classify_field_name;
 
 /// The names of fields, and their order in the latest entry.
 #[derive(Debug, Default)]
-pub(super) struct FieldNames {
-    known: HashMap<Cell, Name>,
+pub(super) struct FieldNameCache {
+    by_cell: HashMap<Cell, FieldName>,
     /// For each position in an entry, the field that was last seen there, and the raw text from the end
     /// of the previous value to the start of this field's value.
-    order: Vec<(Vec<u8>, Name)>,
+    by_position: Vec<(Vec<u8>, FieldName)>,
     /// The names inside the field `edn`, which holds a nested entry.
-    edn_names: Option<Box<FieldNames>>,
+    edn_names: Option<Box<FieldNameCache>>,
 }
 
 /// The maximum number of fields per entry whose order is cached.
-const ORDER_MAX: usize = 256;
+const MAX_CACHED_FIELDS: usize = 256;
 
 /// The name of a field.
 #[derive(Clone, Copy, Debug)]
-struct Name {
+struct FieldName {
     /// The interned name.
     text: u32,
     /// The usual meaning of this name.
@@ -48,7 +48,7 @@ pub(super) struct Fields {
 pub(super) type Position = (Place, bool);
 
 /// The beginning of a text.
-pub(super) const START: Position = (Place { at: 0, line: 1 }, false);
+pub(super) const START_POSITION: Position = (Place { at: 0, line: 1 }, false);
 
 /// Reads entries one at a time.
 pub(super) struct Scanner<'t> {
@@ -99,10 +99,10 @@ impl<'t> Scanner<'t> {
     }
 
     /// Reads the fields of the next entry. Returns `false` at the end of the text.
-    pub fn entry(
+    pub fn read_entry(
         &mut self,
         cells: &mut Cells,
-        names: &mut FieldNames,
+        names: &mut FieldNameCache,
         fields: &mut Fields,
     ) -> Result<bool, ParseError> {
         let Some(byte) = self.skip_to_next_entry()? else {
@@ -126,10 +126,10 @@ impl<'t> Scanner<'t> {
             });
         }
         self.reader.place.at += 1;
-        for number in 0.. {
-            let field_name = match names.order.get(number) {
+        for field_index in 0.. {
+            let field_name = match names.by_position.get(field_index) {
                 Some((text, field_name)) if self.reader.skip(text) => *field_name,
-                _ => match self.name(cells, names, number)? {
+                _ => match self.read_field_name(cells, names, field_index)? {
                     Some(field_name) => field_name,
                     None if self.reader.skip(b"}") => break,
                     None => {
@@ -139,9 +139,9 @@ impl<'t> Scanner<'t> {
                 },
             };
             let (field, rank) = field_name.default_meaning;
-            if !is_operation && rank < Rank::Usual && self.try_enter_list(field)? {
+            if !is_operation && rank < Rank::Jepsen && self.try_enter_list(field)? {
                 self.is_in_document = true;
-                return self.entry(cells, names, fields);
+                return self.read_entry(cells, names, fields);
             }
             let value = self.reader.value(cells).map_err(|error| match notation {
                 // A missing bracket is detected much later, so report the line on which the entry
@@ -164,7 +164,7 @@ impl<'t> Scanner<'t> {
         if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
             let place = Place { at: 0, ..start };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (place, false));
-            let entry = scanner.entry(cells, names.edn_names.get_or_insert_default(), fields);
+            let entry = scanner.read_entry(cells, names.edn_names.get_or_insert_default(), fields);
             entry.map_err(|error| ParseError {
                 offset: start.at,
                 message: format!("the field \"edn\": {}", error.message),
@@ -192,16 +192,16 @@ impl<'t> Scanner<'t> {
     /// Returns whether the next map is an entry, rather than a transaction step or a bank account.
     /// If the enclosing field has no known meaning, any function, type or value field in the map is
     /// sufficient evidence.
-    fn is_entry(&mut self, is_function_enough: bool) -> Result<bool, ParseError> {
+    fn is_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
         let (saved_place, mut cells) = (self.reader.place, Cells::default());
         let map = self.reader.value(&mut cells)?;
         self.reader.place = saved_place;
         let map = cells.value(map);
         let names = map.as_map().into_iter().flatten();
-        let mut fields = names.filter_map(|(name, _)| Some(classify(name.as_name()?).0));
+        let mut fields = names.filter_map(|(name, _)| Some(classify_field_name(name.as_name()?).0));
         Ok(fields.any(|field| match field {
             Field::Process | Field::Start | Field::Time | Field::Index => true,
-            Field::Function | Field::Kind | Field::Value => is_function_enough,
+            Field::Function | Field::Kind | Field::Value => is_in_unknown_field,
             _ => false,
         }))
     }
@@ -209,8 +209,8 @@ impl<'t> Scanner<'t> {
     /// Skips the rest of the enclosing map after a list of entries, stopping early at another list
     /// of entries.
     fn skip_rest_of_document(&mut self) -> Result<(), ParseError> {
-        let (mut cells, mut names) = (Cells::default(), FieldNames::default());
-        while self.name(&mut cells, &mut names, 0)?.is_some() {
+        let (mut cells, mut names) = (Cells::default(), FieldNameCache::default());
+        while self.read_field_name(&mut cells, &mut names, 0)?.is_some() {
             if self.try_enter_list(Field::Other)? {
                 return Ok(());
             }
@@ -221,12 +221,12 @@ impl<'t> Scanner<'t> {
     }
 
     /// Reads a field name and the colon after it. Returns `None` at the end of a map or of the text.
-    fn name(
+    fn read_field_name(
         &mut self,
         cells: &mut Cells,
-        names: &mut FieldNames,
-        number: usize,
-    ) -> Result<Option<Name>, ParseError> {
+        names: &mut FieldNameCache,
+        field_index: usize,
+    ) -> Result<Option<FieldName>, ParseError> {
         let (rest, line) = (self.reader.rest(), self.reader.place.line);
         if matches!(self.reader.next_token()?, None | Some(b'}')) {
             return Ok(None);
@@ -238,26 +238,26 @@ impl<'t> Scanner<'t> {
                 Notation::Json => "this is not JSON: a field needs a name".to_owned(),
             }));
         }
-        let field_name = *names.known.entry(value).or_insert_with(|| {
+        let field_name = *names.by_cell.entry(value).or_insert_with(|| {
             let name = cells.value(value).words();
             let name = name.trim().trim_start_matches(':');
-            Name {
+            FieldName {
                 text: cells.text(name),
-                default_meaning: classify(name),
+                default_meaning: classify_field_name(name),
             }
         });
         self.reader.colon()?;
         // Cache the text only if it contains no line break, and cannot be the prefix of a longer name.
         let text = &rest[..rest.len() - self.reader.rest().len()];
-        let is_whole = text.ends_with(' ') || text.ends_with("\":");
-        if is_whole
-            && number < ORDER_MAX
+        let is_complete_name = text.ends_with(' ') || text.ends_with("\":");
+        if is_complete_name
+            && field_index < MAX_CACHED_FIELDS
             && self.reader.peek().is_some()
             && self.reader.place.line == line
         {
-            match names.order.get_mut(number) {
+            match names.by_position.get_mut(field_index) {
                 Some(last) => *last = (text.into(), field_name),
-                None => names.order.push((text.into(), field_name)),
+                None => names.by_position.push((text.into(), field_name)),
             }
         }
         Ok(Some(field_name))

@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Result, anyhow};
 
 use super::halves::{self, PARALLEL_MIN_BYTES};
-use super::scan::{FieldNames, Fields, Position, START, Scanner};
+use super::scan::{FieldNameCache, Fields, Position, START_POSITION, Scanner};
 use super::{Table, encoding, format};
 use crate::edn::{Notation, ParseError};
 
@@ -21,9 +21,9 @@ pub const MAX_ENTRY_BYTES: usize = 64 << 20;
 
 /// Parses a file, on two threads if it is large.
 pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
-    match halves::read(path, PARALLEL_MIN_BYTES)? {
+    match halves::parse_in_parallel(path, PARALLEL_MIN_BYTES)? {
         Some(table) => Ok(table),
-        None => parse(None, &mut *encoding::stream(File::open(path)?)?),
+        None => parse(None, &mut *encoding::decoding_reader(File::open(path)?)?),
     }
 }
 
@@ -32,13 +32,13 @@ pub(in crate::external) fn parse(
     notation: Option<Notation>,
     source: &mut dyn Read,
 ) -> Result<Table> {
-    let chunks = Chunks::first(source)?;
+    let chunks = ChunkBuffer::read_first(source)?;
     let (notation, start) = match notation {
         Some(notation) => (notation, 0),
         None => format::detect(chunks.text(0)?)?,
     };
-    let title_lines = encoding::lines(&chunks.bytes[..start]);
-    let (table, _) = chunks.read(source, notation, start)?;
+    let title_lines = encoding::count_line_endings(&chunks.bytes[..start]);
+    let (table, _) = chunks.parse_entries(source, notation, start)?;
     Ok(Table {
         title_lines,
         ..table
@@ -46,17 +46,17 @@ pub(in crate::external) fn parse(
 }
 
 /// A buffer of text that has been read but not yet parsed.
-pub(super) struct Chunks {
+pub(super) struct ChunkBuffer {
     bytes: Vec<u8>,
-    is_complete: bool,
+    is_at_eof: bool,
 }
 
-impl Chunks {
+impl ChunkBuffer {
     /// Reads the first chunk.
-    pub fn first(source: &mut dyn Read) -> Result<Chunks> {
-        let mut chunks = Chunks {
+    pub fn read_first(source: &mut dyn Read) -> Result<ChunkBuffer> {
+        let mut chunks = ChunkBuffer {
             bytes: Vec::new(),
-            is_complete: false,
+            is_at_eof: false,
         };
         chunks.read_more(source)?;
         Ok(chunks)
@@ -67,8 +67,8 @@ impl Chunks {
         let read_size = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
         let read_size = read_size.max(CHUNK_BYTES);
         self.bytes.reserve_exact(read_size);
-        let read = source.take(read_size as u64).read_to_end(&mut self.bytes)?;
-        self.is_complete = read < read_size;
+        let bytes_read = source.take(read_size as u64).read_to_end(&mut self.bytes)?;
+        self.is_at_eof = bytes_read < read_size;
         Ok(())
     }
 
@@ -76,16 +76,20 @@ impl Chunks {
     pub fn text(&self, lines_before: u32) -> Result<&str> {
         match std::str::from_utf8(&self.bytes) {
             Ok(text) => Ok(text),
-            Err(error) if error.error_len().is_none() && !self.is_complete => {
+            Err(error) if error.error_len().is_none() && !self.is_at_eof => {
                 let valid = &self.bytes[..error.valid_up_to()];
                 Ok(std::str::from_utf8(valid).expect("the prefix is valid UTF-8"))
             }
-            Err(error) => Err(encoding::invalid(&self.bytes, error, lines_before)),
+            Err(error) => Err(encoding::invalid_utf8_error(
+                &self.bytes,
+                error,
+                lines_before,
+            )),
         }
     }
 
     /// Parses all entries in file order, and returns them with the position of the end of the text.
-    pub fn read(
+    pub fn parse_entries(
         mut self,
         source: &mut dyn Read,
         notation: Notation,
@@ -95,17 +99,18 @@ impl Chunks {
             is_json: notation == Notation::Json,
             ..Table::default()
         };
-        let (mut names, mut fields) = (FieldNames::default(), Fields::default());
-        let mut position = START;
+        let (mut names, mut fields) = (FieldNameCache::default(), Fields::default());
+        let mut position = START_POSITION;
         position.0.at = start;
-        position.0.line += encoding::lines(&self.bytes[..start]);
+        position.0.line += encoding::count_line_endings(&self.bytes[..start]);
         loop {
             let (place, _) = position;
-            let lines_before = place.line - 1 - encoding::lines(&self.bytes[..place.at]);
+            let lines_before =
+                place.line - 1 - encoding::count_line_endings(&self.bytes[..place.at]);
             let text = self.text(lines_before)?;
             let mut scanner = Scanner::new(text, notation, position);
             let end = loop {
-                match scanner.entry(&mut table.cells, &mut names, &mut fields) {
+                match scanner.read_entry(&mut table.cells, &mut names, &mut fields) {
                     Ok(true) => {}
                     Ok(false) => break Ok(scanner.position()),
                     Err(parse_error) => break Err(parse_error),
@@ -114,11 +119,12 @@ impl Chunks {
                 position = scanner.position();
             };
             let (place, _) = &mut position;
-            if self.is_complete {
+            if self.is_at_eof {
                 let end = end.map_err(|parse_error| {
                     let consumed = text.as_bytes().get(place.at..parse_error.offset);
-                    let line = place.line + encoding::lines(consumed.unwrap_or_default());
-                    at_line(line, parse_error.message)
+                    let line =
+                        place.line + encoding::count_line_endings(consumed.unwrap_or_default());
+                    error_at_line(line, parse_error.message)
                 })?;
                 return Ok((table, end));
             }
@@ -126,7 +132,7 @@ impl Chunks {
             self.bytes.drain(..place.at);
             place.at = 0;
             if self.bytes.len() >= MAX_ENTRY_BYTES {
-                return Err(too_long(&self.bytes, place.line, end.err()));
+                return Err(entry_too_long_error(&self.bytes, place.line, end.err()));
             }
             self.read_more(source)?;
         }
@@ -136,18 +142,22 @@ impl Chunks {
 /// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. The reader cannot
 /// distinguish this case from a syntax error in a long file, so the message includes the parser's
 /// error.
-fn too_long(bytes: &[u8], line: u32, parse_error: Option<ParseError>) -> anyhow::Error {
-    let blank = bytes.len() - bytes.trim_ascii_start().len();
-    let limit = MAX_ENTRY_BYTES >> 20;
-    let mut message = format!("no entry ends within {limit} MiB, which is the limit for one entry");
+fn entry_too_long_error(bytes: &[u8], line: u32, parse_error: Option<ParseError>) -> anyhow::Error {
+    let leading_whitespace_len = bytes.len() - bytes.trim_ascii_start().len();
+    let limit_mib = MAX_ENTRY_BYTES >> 20;
+    let mut message =
+        format!("no entry ends within {limit_mib} MiB, which is the limit for one entry");
     if let Some(parse_error) = parse_error {
-        let reported: String = parse_error.message.chars().take(100).collect();
-        message += &format!(" ({reported})");
+        let parser_message: String = parse_error.message.chars().take(100).collect();
+        message += &format!(" ({parser_message})");
     }
-    at_line(line + encoding::lines(&bytes[..blank]), message)
+    error_at_line(
+        line + encoding::count_line_endings(&bytes[..leading_whitespace_len]),
+        message,
+    )
 }
 
 /// Returns an error with a line number as its context.
-pub(in crate::external) fn at_line(line: u32, message: impl Into<String>) -> anyhow::Error {
+pub(in crate::external) fn error_at_line(line: u32, message: impl Into<String>) -> anyhow::Error {
     anyhow!(message.into()).context(format!("line {line}"))
 }

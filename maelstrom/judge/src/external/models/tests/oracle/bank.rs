@@ -3,7 +3,7 @@
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Case, keyed, spans, to_edn};
+use super::{Case, format_keyed_fields, spans, to_edn};
 use crate::check::Verdict;
 use crate::external::models::Options;
 use crate::history::Kind;
@@ -25,7 +25,7 @@ pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case
         .iter()
         .map(|_| *BALANCES.choose(rng).unwrap())
         .collect();
-    let is_read = |it: &usize| it % 2 == 1 && spans[*it].outcome == Kind::Ok;
+    let is_read = |index: &usize| index % 2 == 1 && spans[*index].outcome == Kind::Ok;
     let reads: Vec<usize> = (0..spans.len()).filter(is_read).collect();
     let sum = |read: usize| i128::from(balances[read].iter().sum::<i64>());
     let is_valid = reads.iter().all(|&read| {
@@ -35,9 +35,11 @@ pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case
     });
     Case {
         text: to_edn(&spans, |operation, kind| match (operation % 2, kind) {
-            (0, _) => keyed(options, 20, "transfer", "{:from 0 :to 1 :amount 1}"),
-            (_, Kind::Ok) => keyed(options, 20, "read", &format!("{:?}", balances[operation])),
-            _ => keyed(options, 20, "read", "nil"),
+            (0, _) => format_keyed_fields(options, 20, "transfer", "{:from 0 :to 1 :amount 1}"),
+            (_, Kind::Ok) => {
+                format_keyed_fields(options, 20, "read", &format!("{:?}", balances[operation]))
+            }
+            _ => format_keyed_fields(options, 20, "read", "nil"),
         }),
         verdict: Verdict::from_valid(is_valid),
         may_be_unknown: reads.is_empty(),

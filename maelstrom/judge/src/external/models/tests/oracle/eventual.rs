@@ -1,20 +1,21 @@
 //! The brute-force oracles for eventually consistent counters and sets. They check the final reads.
 
 use super::objects::Step;
-use super::{Span, any_execution};
+use super::{Span, exists_execution};
 use crate::check::Verdict;
 use crate::history::Kind;
 
 /// Returns the successful reads of one object, in invocation order.
 fn reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
-    let is_read = move |it: &&Step| it.key == key && it.f == "read" && it.span.outcome == Kind::Ok;
+    let is_read =
+        move |step: &&Step| step.key == key && step.f == "read" && step.span.outcome == Kind::Ok;
     steps.iter().filter(is_read)
 }
 
 fn updates(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     steps
         .iter()
-        .filter(move |it| it.key == key && it.f != "read")
+        .filter(move |step| step.key == key && step.f != "read")
 }
 
 fn result_of(read: &Step) -> &[i64] {
@@ -24,21 +25,24 @@ fn result_of(read: &Step) -> &[i64] {
 /// Returns the reads that began after the counter's last update.
 pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     reads(steps, key)
-        .filter(move |read| updates(steps, key).all(|it| it.span.end < read.span.start))
+        .filter(move |read| updates(steps, key).all(|update| update.span.end < read.span.start))
 }
 
 /// Requires every final read to return the sum of the acknowledged updates and any subset of the
 /// indeterminate updates.
-pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
+pub(super) fn counter_verdict(steps: &[Step], initial: i64) -> Verdict {
     let is_possible = |read: &Step| {
         let updates: Vec<&Step> = updates(steps, read.key).collect();
-        let spans: Vec<Span> = updates.iter().map(|it| it.span).collect();
-        let delta =
-            |it: &usize| updates[*it].argument[0] * if updates[*it].f == "add" { 1 } else { -1 };
-        any_execution(
+        let spans: Vec<Span> = updates.iter().map(|update| update.span).collect();
+        let delta = |index: &usize| {
+            updates[*index].argument[0] * if updates[*index].f == "add" { 1 } else { -1 }
+        };
+        exists_execution(
             &spans,
             |a, b| a < b,
-            |applied| result_of(read) == [initial + applied.iter().map(delta).sum::<i64>()],
+            |applied_updates| {
+                result_of(read) == [initial + applied_updates.iter().map(delta).sum::<i64>()]
+            },
         )
     };
     Verdict::from_valid(
@@ -50,7 +54,7 @@ pub(super) fn counter(steps: &[Step], initial: i64) -> Verdict {
 
 /// Requires that reads return only added elements. The last read must also return every element
 /// that was acknowledged or observed before that read began.
-pub(super) fn set(steps: &[Step]) -> Verdict {
+pub(super) fn set_verdict(steps: &[Step]) -> Verdict {
     let is_valid_for_key = |key| {
         let was_added = |element: &i64, read: &Step| {
             updates(steps, key).any(|add| {
@@ -59,16 +63,23 @@ pub(super) fn set(steps: &[Step]) -> Verdict {
                     && add.span.start < read.span.end
             })
         };
-        let is_complete = |last: &Step| {
-            let added = updates(steps, key).map(|add| (add.span, &add.argument[..1]));
+        let is_complete = |last_read: &Step| {
+            let additions = updates(steps, key).map(|add| (add.span, &add.argument[..1]));
             let observations =
-                added.chain(reads(steps, key).map(|read| (read.span, result_of(read))));
+                additions.chain(reads(steps, key).map(|read| (read.span, result_of(read))));
             observations
-                .filter(|(span, _)| span.precedes(last.span))
-                .all(|(_, elements)| elements.iter().all(|it| result_of(last).contains(it)))
+                .filter(|(span, _)| span.precedes(last_read.span))
+                .all(|(_, elements)| {
+                    elements
+                        .iter()
+                        .all(|element| result_of(last_read).contains(element))
+                })
         };
-        reads(steps, key).all(|read| result_of(read).iter().all(|it| was_added(it, read)))
-            && reads(steps, key).last().is_none_or(is_complete)
+        reads(steps, key).all(|read| {
+            result_of(read)
+                .iter()
+                .all(|element| was_added(element, read))
+        }) && reads(steps, key).last().is_none_or(is_complete)
     };
     Verdict::from_valid((0..2).all(is_valid_for_key))
 }

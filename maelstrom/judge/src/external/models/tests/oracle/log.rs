@@ -4,7 +4,7 @@
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Case, Span, any_execution, spans, to_edn};
+use super::{Case, Span, exists_execution, spans, to_edn};
 use crate::check::Verdict;
 use crate::external::models::Options;
 use crate::history::Kind;
@@ -20,16 +20,16 @@ struct Record {
 #[derive(Clone)]
 struct Operation {
     span: Span,
-    sent: Option<Record>,
-    polled: Option<Vec<Record>>,
+    sent_record: Option<Record>,
+    polled_records: Option<Vec<Record>>,
     assignment: Option<Assignment>,
 }
 
 #[derive(Clone, Copy)]
 struct Assignment {
     /// The logs with the keys `0..key_count` are assigned.
-    keys: usize,
-    seeks: bool,
+    key_count: usize,
+    rewinds: bool,
 }
 
 impl Operation {
@@ -39,7 +39,7 @@ impl Operation {
 
     /// Returns the records that a successful poll returned.
     fn records(&self) -> impl Iterator<Item = Record> {
-        self.polled
+        self.polled_records
             .iter()
             .flatten()
             .copied()
@@ -47,18 +47,19 @@ impl Operation {
     }
 
     fn sends(&self, record: Record) -> bool {
-        self.sent
-            .is_some_and(|sent| (sent.key, sent.message) == (record.key, record.message))
+        self.sent_record.is_some_and(|sent_record| {
+            (sent_record.key, sent_record.message) == (record.key, record.message)
+        })
     }
 
     /// Formats the `:f` and `:value` fields. If `lists_empty_logs` is true, a poll also lists the
     /// logs that have no new messages.
-    fn fields(&self, kind: Kind, lists_empty_logs: bool) -> String {
-        if let Some(Assignment { keys, seeks }) = self.assignment {
-            let keys = Vec::from_iter(0..keys);
-            return format!(":f :assign :value {keys:?} :seek-to-beginning? {seeks}");
+    fn format_fields(&self, kind: Kind, lists_empty_logs: bool) -> String {
+        if let Some(Assignment { key_count, rewinds }) = self.assignment {
+            let keys = Vec::from_iter(0..key_count);
+            return format!(":f :assign :value {keys:?} :seek-to-beginning? {rewinds}");
         }
-        let send = self.sent.map(
+        let send = self.sent_record.map(
             |Record {
                  key,
                  offset,
@@ -69,11 +70,11 @@ impl Operation {
             },
         );
         let log = |key| {
-            let records = self.records().filter(|it| it.key == key);
-            let pairs = Vec::from_iter(records.map(|it| [it.offset, it.message]));
+            let records = self.records().filter(|record| record.key == key);
+            let pairs = Vec::from_iter(records.map(|record| [record.offset, record.message]));
             (lists_empty_logs || !pairs.is_empty()).then(|| format!("{key} {pairs:?} "))
         };
-        let poll = self.polled.as_ref().map(|_| match kind {
+        let poll = self.polled_records.as_ref().map(|_| match kind {
             Kind::Ok => format!("[:poll {{{}}}]", String::from_iter((0..2).filter_map(log))),
             _ => "[:poll]".to_owned(),
         });
@@ -101,67 +102,68 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
             outcome: Kind::Ok,
         });
     }
-    let (keys, delay) = (rng.random_range(1..=2), rng.random_range(1..12));
+    let (key_count, delay) = (rng.random_range(1..=2), rng.random_range(1..12));
     spans.sort_by_cached_key(|span| span.start + rng.random_range(0..delay));
-    let (mut stored, mut positions) = (Vec::<Record>::new(), [[0; 2]; 4]);
+    let (mut stored_records, mut positions) = (Vec::<Record>::new(), [[0; 2]; 4]);
     let mut operations = Vec::new();
     for (message, span) in spans.into_iter().enumerate() {
         let position = &mut positions[span.process];
         let mut operation = Operation {
             span,
-            sent: None,
-            polled: None,
+            sent_record: None,
+            polled_records: None,
             assignment: None,
         };
-        let choice = if span.process == 3 {
+        let action = if span.process == 3 {
             1
         } else {
             rng.random_range(0..10)
         };
-        if choice == 0 {
-            let (keys, seeks) = (rng.random_range(0..=2), rng.random_bool(0.5));
-            operation.assignment = Some(Assignment { keys, seeks });
+        if action == 0 {
+            let (key_count, rewinds) = (rng.random_range(0..=2), rng.random_bool(0.5));
+            operation.assignment = Some(Assignment { key_count, rewinds });
             *position = [0; 2];
         }
-        if (1..=5).contains(&choice) {
-            let mut polled = stored.clone();
-            polled.retain(|it| it.offset >= position[it.key] || rng.random_bool(0.1));
-            polled.retain(|_| rng.random_bool(0.93));
+        if (1..=5).contains(&action) {
+            let mut polled_records = stored_records.clone();
+            polled_records
+                .retain(|record| record.offset >= position[record.key] || rng.random_bool(0.1));
+            polled_records.retain(|_| rng.random_bool(0.93));
             if rng.random_bool(0.1) {
-                polled.clear();
+                polled_records.clear();
             } else if rng.random_bool(0.05) {
-                polled.push(Record {
+                polled_records.push(Record {
                     key: 0,
                     offset: rng.random_range(0..8),
                     message: rng.random_range(0..5),
                 });
             }
-            polled
+            polled_records
                 .iter()
-                .for_each(|it| position[it.key] = it.offset + 1);
-            operation.polled = Some(polled);
+                .for_each(|record| position[record.key] = record.offset + 1);
+            operation.polled_records = Some(polled_records);
         }
-        if choice >= 5 {
-            let key = rng.random_range(0..keys);
-            let last = stored.iter().rfind(|it| it.key == key);
+        if action >= 5 {
+            let key = rng.random_range(0..key_count);
+            let last = stored_records.iter().rfind(|record| record.key == key);
             let gap = if rng.random_bool(0.04) {
                 0
             } else {
                 rng.random_range(1..3)
             };
             let offset = last.map_or(0, |last| last.offset + gap);
-            operation.sent = Some(Record {
+            operation.sent_record = Some(Record {
                 key,
                 offset,
                 message,
             });
             if rng.random_bool(if operation.is_ok() { 0.97 } else { 0.5 }) {
-                stored.extend(operation.sent);
+                stored_records.extend(operation.sent_record);
             }
         }
         operations.push(operation);
     }
-    operations.sort_by_key(|it| it.span.start);
+    operations.sort_by_key(|operation| operation.span.start);
     operations
 }
 
@@ -173,7 +175,7 @@ struct Logs<'a> {
 
 impl Logs<'_> {
     /// Returns whether each offset holds one message, and each message has one offset.
-    fn offsets_agree(&self) -> bool {
+    fn are_offsets_consistent(&self) -> bool {
         self.seen_records.iter().all(|a| {
             let mut same_log = self.seen_records.iter().filter(|b| a.key == b.key);
             same_log.all(|b| (a.offset == b.offset) == (a.message == b.message))
@@ -182,16 +184,21 @@ impl Logs<'_> {
 
     /// Returns whether the operations have an order that respects real time, and in which every
     /// message is sent before it is polled.
-    fn are_causal(&self) -> bool {
-        let spans: Vec<Span> = self.operations.iter().map(|it| it.span).collect();
-        any_execution(
+    fn is_causally_consistent(&self) -> bool {
+        let spans: Vec<Span> = self
+            .operations
+            .iter()
+            .map(|operation| operation.span)
+            .collect();
+        exists_execution(
             &spans,
             |a, b| spans[a].precedes(spans[b]),
             |order| {
-                let operation = |at: usize| &self.operations[order[at]];
-                (0..order.len()).all(|at| {
-                    let was_sent = |record| (0..at).any(|earlier| operation(earlier).sends(record));
-                    operation(at).records().all(was_sent)
+                let operation = |index: usize| &self.operations[order[index]];
+                (0..order.len()).all(|index| {
+                    let was_sent =
+                        |record| (0..index).any(|earlier| operation(earlier).sends(record));
+                    operation(index).records().all(was_sent)
                 })
             },
         )
@@ -199,19 +206,20 @@ impl Logs<'_> {
 
     /// Returns whether each process's sends to a log have increasing offsets. A send is compared
     /// only with earlier sends that were acknowledged.
-    fn sends_ascend(&self) -> bool {
-        let offset = |it: &Operation| {
+    fn are_send_offsets_increasing(&self) -> bool {
+        let offset = |operation: &Operation| {
             Some(
                 self.seen_records
                     .iter()
-                    .find(|record| it.sends(**record))?
+                    .find(|record| operation.sends(**record))?
                     .offset,
             )
         };
         self.operations.iter().all(|first| {
             let is_later = |second: &&Operation| {
                 first.span.precedes_in_session(second.span)
-                    && first.sent.map(|it| it.key) == second.sent.map(|it| it.key)
+                    && first.sent_record.map(|record| record.key)
+                        == second.sent_record.map(|record| record.key)
             };
             let mut later = self.operations.iter().filter(is_later).filter_map(offset);
             later.all(|later| offset(first) < Some(later))
@@ -220,25 +228,29 @@ impl Logs<'_> {
 
     /// Returns whether a process reads a log in order and without gaps, until the log is unassigned
     /// or rewound.
-    fn polls_are_consecutive(&self, process: usize, key: usize) -> bool {
+    fn are_polls_consecutive(&self, process: usize, key: usize) -> bool {
         let mut position = None;
         for operation in self
             .operations
             .iter()
-            .filter(|it| it.span.process == process)
+            .filter(|operation| operation.span.process == process)
         {
             let assignment = operation
                 .assignment
                 .filter(|_| operation.span.outcome != Kind::Fail);
-            if assignment.is_some_and(|it| it.seeks || key >= it.keys) {
+            if assignment
+                .is_some_and(|assignment| assignment.rewinds || key >= assignment.key_count)
+            {
                 position = None;
             }
-            for record in operation.records().filter(|it| it.key == key) {
+            for record in operation.records().filter(|record| record.key == key) {
                 let later = self
                     .seen_records
                     .iter()
-                    .filter(|it| it.key == key && Some(it.offset) > position);
-                if position.is_some() && later.map(|it| it.offset).min() != Some(record.offset) {
+                    .filter(|record| record.key == key && Some(record.offset) > position);
+                if position.is_some()
+                    && later.map(|record| record.offset).min() != Some(record.offset)
+                {
                     return false;
                 }
                 position = Some(record.offset);
@@ -248,11 +260,11 @@ impl Logs<'_> {
     }
 
     /// Returns whether each acknowledged message appears in some poll.
-    fn are_delivered(&self) -> bool {
-        let polled = || self.operations.iter().flat_map(Operation::records);
+    fn are_all_messages_delivered(&self) -> bool {
+        let polled_records = || self.operations.iter().flat_map(Operation::records);
         self.seen_records
             .iter()
-            .all(|record| polled().any(|it| it == *record))
+            .all(|record| polled_records().any(|polled_record| polled_record == *record))
     }
 
     /// Returns whether a process has polled past every message that was sent before the process's
@@ -262,59 +274,69 @@ impl Logs<'_> {
         let own_operations = Vec::from_iter(
             self.operations
                 .iter()
-                .filter(|it| it.span.process == process),
+                .filter(|operation| operation.span.process == process),
         );
-        let Some(at) = own_operations
+        let Some(index) = own_operations
             .iter()
-            .rposition(|it| it.assignment.is_some())
+            .rposition(|operation| operation.assignment.is_some())
         else {
             return true;
         };
-        let Assignment { keys, seeks } = own_operations[at].assignment.unwrap();
+        let Assignment { key_count, rewinds } = own_operations[index].assignment.unwrap();
         let polls = || {
-            own_operations[at..]
-                .iter()
-                .filter(|it| it.is_ok() && it.polled.is_some() && it.sent.is_none())
+            own_operations[index..].iter().filter(|operation| {
+                operation.is_ok()
+                    && operation.polled_records.is_some()
+                    && operation.sent_record.is_none()
+            })
         };
-        let empty_polls = polls().rev().take_while(|it| it.records().next().is_none());
-        let earlier = self
+        let empty_polls = polls()
+            .rev()
+            .take_while(|poll| poll.records().next().is_none());
+        let earlier_operations = self
             .operations
             .iter()
-            .filter(|it| it.span.precedes(own_operations[at].span));
-        let mut sent = earlier.filter_map(|it| it.sent).filter(|it| it.key < keys);
-        !(seeks && own_operations[at].is_ok() && empty_polls.count() >= 3)
-            || sent.all(|sent| {
-                let mut polled = own_operations[at..].iter().flat_map(|it| it.records());
-                polled.any(|it| it.key == sent.key && it.offset >= sent.offset)
+            .filter(|operation| operation.span.precedes(own_operations[index].span));
+        let mut sent_records = earlier_operations
+            .filter_map(|operation| operation.sent_record)
+            .filter(|record| record.key < key_count);
+        !(rewinds && own_operations[index].is_ok() && empty_polls.count() >= 3)
+            || sent_records.all(|sent_record| {
+                let mut polled_records = own_operations[index..]
+                    .iter()
+                    .flat_map(|operation| operation.records());
+                polled_records.any(|record| {
+                    record.key == sent_record.key && record.offset >= sent_record.offset
+                })
             })
     }
 }
 
 pub(super) fn case(_: &str, _: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let (operations, lists_empty_logs) = (generate(rng), rng.random_bool(0.5));
-    let successful = operations.iter().filter(|it| it.is_ok());
+    let successful_operations = operations.iter().filter(|operation| operation.is_ok());
     let logs = Logs {
         operations: &operations,
-        seen_records: successful
-            .flat_map(|it| it.records().chain(it.sent))
+        seen_records: successful_operations
+            .flat_map(|operation| operation.records().chain(operation.sent_record))
             .collect(),
     };
-    let is_valid = logs.offsets_agree()
-        && logs.are_causal()
-        && logs.sends_ascend()
-        && logs.are_delivered()
+    let is_valid = logs.are_offsets_consistent()
+        && logs.is_causally_consistent()
+        && logs.are_send_offsets_increasing()
+        && logs.are_all_messages_delivered()
         && (0..4).all(|process| {
             logs.has_caught_up(process)
-                && (0..2).all(|key| logs.polls_are_consecutive(process, key))
+                && (0..2).all(|key| logs.are_polls_consecutive(process, key))
         });
-    let spans: Vec<Span> = operations.iter().map(|it| it.span).collect();
+    let spans: Vec<Span> = operations.iter().map(|operation| operation.span).collect();
     Case {
         text: to_edn(&spans, |operation, kind| {
-            operations[operation].fields(kind, lists_empty_logs)
+            operations[operation].format_fields(kind, lists_empty_logs)
         }),
         verdict: Verdict::from_valid(is_valid),
         may_be_unknown: operations
             .iter()
-            .all(|it| !it.is_ok() || it.assignment.is_some()),
+            .all(|operation| !operation.is_ok() || operation.assignment.is_some()),
     }
 }

@@ -44,13 +44,13 @@ impl Span {
 /// Generates the spans of up to `max_count` operations by three processes, in invocation order.
 fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
     let count = rng.random_range(2..=max_count);
-    let (mut spans, mut open) = (Vec::<Span>::new(), [None::<usize>; 3]);
+    let (mut spans, mut open_operations) = (Vec::<Span>::new(), [None::<usize>; 3]);
     for time in 0.. {
         let process = rng.random_range(0..3);
-        if let Some(operation) = open[process].take() {
+        if let Some(operation) = open_operations[process].take() {
             spans[operation].end = time;
         } else if spans.len() < count {
-            open[process] = Some(spans.len());
+            open_operations[process] = Some(spans.len());
             let outcome = match rng.random_range(0..12) {
                 0 => Kind::Fail,
                 1 => Kind::Info,
@@ -62,7 +62,7 @@ fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
                 end: time,
                 outcome,
             });
-        } else if open == [None; 3] {
+        } else if open_operations == [None; 3] {
             break;
         }
     }
@@ -86,7 +86,7 @@ fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
 }
 
 /// Formats the fields of an entry on the object `key`, placing the key where the options expect it.
-fn keyed(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
+fn format_keyed_fields(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
     match options.keys {
         Some(Keys::None) => format!(":f :{f} :value {value}"),
         Some(Keys::Value) => format!(":f :{f} :value [{key} {value}]"),
@@ -96,29 +96,29 @@ fn keyed(options: &Options<'_>, key: usize, f: &str, value: &str) -> String {
 
 /// Returns whether `accepts` holds for some order of the items that respects `precedes`. The items
 /// in `items[..fixed_count]` are not moved.
-fn any_order(
+fn exists_order(
     items: &mut [usize],
-    placed: usize,
+    fixed_count: usize,
     precedes: &impl Fn(usize, usize) -> bool,
     accepts: &impl Fn(&[usize]) -> bool,
 ) -> bool {
-    if placed == items.len() {
+    if fixed_count == items.len() {
         return accepts(items);
     }
-    (placed..items.len()).any(|next| {
-        items.swap(placed, next);
-        let is_ready = items[placed + 1..]
+    (fixed_count..items.len()).any(|next| {
+        items.swap(fixed_count, next);
+        let is_ready = items[fixed_count + 1..]
             .iter()
-            .all(|later| !precedes(*later, items[placed]));
-        let is_found = is_ready && any_order(items, placed + 1, precedes, accepts);
-        items.swap(placed, next);
+            .all(|later| !precedes(*later, items[fixed_count]));
+        let is_found = is_ready && exists_order(items, fixed_count + 1, precedes, accepts);
+        items.swap(fixed_count, next);
         is_found
     })
 }
 
 /// Returns whether `accepts` holds for some execution that respects `precedes`. An execution is an
 /// order of all successful operations and any subset of the indeterminate operations.
-fn any_execution(
+fn exists_execution(
     spans: &[Span],
     precedes: impl Fn(usize, usize) -> bool,
     accepts: impl Fn(&[usize]) -> bool,
@@ -129,16 +129,16 @@ fn any_execution(
             span.outcome == Kind::Info || is_included(&operation) == (span.outcome == Kind::Ok)
         });
         let operations = || Vec::from_iter((0..spans.len()).filter(is_included));
-        is_possible && any_order(&mut operations(), 0, &precedes, &accepts)
+        is_possible && exists_order(&mut operations(), 0, &precedes, &accepts)
     })
 }
 
 /// Returns whether `order` is consistent with `precedes`.
 fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
-    (0..order.len()).all(|at| {
-        order[..at]
+    (0..order.len()).all(|position| {
+        order[..position]
             .iter()
-            .all(|earlier| !precedes(order[at], *earlier))
+            .all(|earlier| !precedes(order[position], *earlier))
     })
 }
 
@@ -164,11 +164,11 @@ fn oracle(model: &str) -> Oracle {
 }
 
 /// Runs generated cases through the reader and the checker.
-fn compare(model: &NamedModel, sample: u64) {
-    let cases = cases(sample) as usize;
+fn compare_with_oracle(model: &NamedModel, default_case_count: u64) {
+    let case_count = cases(default_case_count) as usize;
     let (generate, combinations) = (oracle(model.name), settings::combinations(model));
-    let mut verdicts: BTreeMap<Verdict, usize> = BTreeMap::new();
-    for seed in 0..combinations.len() + cases {
+    let mut verdict_counts: BTreeMap<Verdict, usize> = BTreeMap::new();
+    for seed in 0..combinations.len() + case_count {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed as u64);
         let mut options = match combinations.get(seed) {
             Some(options) => options.clone(),
@@ -188,17 +188,17 @@ fn compare(model: &NamedModel, sample: u64) {
             case.text,
             analysis.explanation(),
         );
-        *verdicts.entry(verdict).or_default() += 1;
+        *verdict_counts.entry(verdict).or_default() += 1;
     }
     eprintln!(
-        "{}: {} combinations, {verdicts:?}",
+        "{}: {} combinations, {verdict_counts:?}",
         model.name,
         combinations.len()
     );
     for verdict in [Verdict::Valid, Verdict::Invalid] {
         assert!(
-            verdicts[&verdict] > cases / 30,
-            "{}: {verdicts:?}",
+            verdict_counts[&verdict] > case_count / 30,
+            "{}: {verdict_counts:?}",
             model.name
         );
     }
@@ -209,15 +209,15 @@ fn is_transactional(model: &&NamedModel) -> bool {
 }
 
 #[test]
-fn transactions_are_valid_exactly_if_the_definition_holds() {
+fn transaction_checkers_agree_with_oracle() {
     for model in MODELS.iter().filter(is_transactional) {
-        compare(model, 1_500);
+        compare_with_oracle(model, 1_500);
     }
 }
 
 #[test]
-fn other_models_are_valid_exactly_if_the_definition_holds() {
+fn non_transaction_checkers_agree_with_oracle() {
     for model in MODELS.iter().filter(|model| !is_transactional(model)) {
-        compare(model, 200);
+        compare_with_oracle(model, 200);
     }
 }

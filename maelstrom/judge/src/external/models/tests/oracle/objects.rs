@@ -5,9 +5,9 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use super::settings::INITIAL;
-use super::transactions::{self, Txns, definition};
-use super::{Case, Span, any_execution, eventual, keyed, spans, to_edn};
+use super::settings::INITIAL_VALUE;
+use super::transactions::{self, TxnHistory, canonical_name};
+use super::{Case, Span, eventual, exists_execution, format_keyed_fields, spans, to_edn};
 use crate::check::Verdict;
 use crate::external::models::{CasReturns, Keys, Options};
 use crate::history::Kind;
@@ -43,7 +43,12 @@ pub(super) struct Step {
 fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
     let [value, to] = step.argument;
     let transition_to = |state: Vec<i64>| vec![(state, Vec::new())];
-    let take = |at: usize| ([&state[..at], &state[at + 1..]].concat(), vec![state[at]]);
+    let remove_at = |index: usize| {
+        (
+            [&state[..index], &state[index + 1..]].concat(),
+            vec![state[index]],
+        )
+    };
     match (model, step.f) {
         (_, "read" | "get") => vec![(state.to_vec(), state.to_vec())],
         (_, "write" | "put") => transition_to(vec![value]),
@@ -55,14 +60,14 @@ fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
         ("counter", _) => vec![(vec![state[0] - value], vec![state[0] - value])],
         ("set", _) => transition_to(
             (1..10)
-                .filter(|it| *it == value || state.contains(it))
+                .filter(|element| *element == value || state.contains(element))
                 .collect(),
         ),
         (_, "enqueue" | "push" | "append") => transition_to([state, &[value]].concat()),
         _ if state.is_empty() => transition_to(Vec::new()),
-        ("queue", _) => vec![take(0)],
-        ("stack", _) => vec![take(state.len() - 1)],
-        _ => (0..state.len()).map(take).collect(),
+        ("queue", _) => vec![remove_at(0)],
+        ("stack", _) => vec![remove_at(state.len() - 1)],
+        _ => (0..state.len()).map(remove_at).collect(),
     }
 }
 
@@ -75,7 +80,10 @@ fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
         .any(|(state, result)| {
             let mut states = states.clone();
             states[step.key] = state;
-            step.result.as_ref().is_none_or(|it| *it == result) && can_run(model, &states, rest)
+            step.result
+                .as_ref()
+                .is_none_or(|expected| *expected == result)
+                && can_run(model, &states, rest)
         })
 }
 
@@ -84,7 +92,7 @@ struct ConfiguredModel<'a> {
     model: &'a str,
     options: &'a Options<'a>,
     /// The initial state.
-    start: Vec<i64>,
+    initial_state: Vec<i64>,
 }
 
 impl ConfiguredModel<'_> {
@@ -102,7 +110,7 @@ impl ConfiguredModel<'_> {
     }
 
     /// Generates operations that take effect in an order that may violate real time. Some effects are lost.
-    fn generate(&self, is_unique: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
+    fn generate(&self, has_unique_values: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
         let spans = spans(rng, if self.model.ends_with("queue") { 4 } else { 5 });
         let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
         let mut operations: Vec<Step> = (1..)
@@ -111,7 +119,7 @@ impl ConfiguredModel<'_> {
                 span,
                 f: functions(self.model).unwrap().choose(rng).unwrap(),
                 key: usize::from(has_keys && rng.random_bool(0.5)),
-                argument: [if is_unique {
+                argument: [if has_unique_values {
                     number
                 } else {
                     rng.random_range(1..3)
@@ -120,22 +128,29 @@ impl ConfiguredModel<'_> {
             })
             .collect();
         let mut order = Vec::from_iter(0..operations.len());
-        order.sort_by_cached_key(|it| operations[*it].span.start + rng.random_range(0..20));
-        let mut states = [self.start.clone(), self.start.clone()];
+        order.sort_by_cached_key(|index| operations[*index].span.start + rng.random_range(0..20));
+        let mut states = [self.initial_state.clone(), self.initial_state.clone()];
         for operation in order {
             let step = &mut operations[operation];
             let state = &mut states[step.key];
             if step.f == "cas" {
-                let held = state.first().copied().filter(|_| rng.random_bool(0.8));
-                step.argument[0] = held.unwrap_or(1);
+                let register_value = state.first().copied().filter(|_| rng.random_bool(0.8));
+                step.argument[0] = register_value.unwrap_or(1);
             }
             let outcomes = apply(self.model, state, step);
             let (next, result) = match (step.f, outcomes.choose(rng).cloned()) {
                 ("drain", _) => (Vec::new(), state.clone()),
                 ("cas", outcome) => {
                     let next = outcome.map_or(state.clone(), |(next, _)| next);
-                    let is_left = self.options.cas_returns == Some(CasReturns::Left);
-                    (next.clone(), if is_left { next } else { state.clone() })
+                    let returns_new_value = self.options.cas_returns == Some(CasReturns::Left);
+                    (
+                        next.clone(),
+                        if returns_new_value {
+                            next
+                        } else {
+                            state.clone()
+                        },
+                    )
                 }
                 (_, outcome) => outcome.unwrap_or_default(),
             };
@@ -148,10 +163,10 @@ impl ConfiguredModel<'_> {
     }
 
     /// Returns the value of an entry, without its key.
-    fn value(&self, step: &Step, kind: Kind) -> String {
+    fn format_value(&self, step: &Step, kind: Kind) -> String {
         let result = step.result.as_deref().filter(|_| kind == Kind::Ok);
         let [value, to] = step.argument;
-        let read = |number: &i64| {
+        let format_number = |number: &i64| {
             if self.options.numbers_as_text {
                 format!("\"{number}\" ")
             } else {
@@ -160,9 +175,9 @@ impl ConfiguredModel<'_> {
         };
         let returns_sums = self.options.increments_return_sums == Some(true);
         match (step.f, result) {
-            ("cas", Some(held)) if self.cas_returns_values() => {
-                held.first().map_or("nil".to_owned(), i64::to_string)
-            }
+            ("cas", Some(register_value)) if self.cas_returns_values() => register_value
+                .first()
+                .map_or("nil".to_owned(), i64::to_string),
             ("cas", Some(_)) if self.options.cas_returns.is_some() => step.span.start.to_string(),
             ("cas", _) => format!("[{value} {to}]"),
             ("add" | "subtract", Some([sum])) if returns_sums => sum.to_string(),
@@ -172,9 +187,9 @@ impl ConfiguredModel<'_> {
                 format!("{:?}", String::from_iter(digits.iter().map(i64::to_string)))
             }
             (f, Some(list)) if f == "drain" || self.model == "set" => {
-                format!("[{}]", String::from_iter(list.iter().map(read)))
+                format!("[{}]", String::from_iter(list.iter().map(format_number)))
             }
-            (_, Some([first, ..])) => read(first),
+            (_, Some([first, ..])) => format_number(first),
             _ => "nil".to_owned(),
         }
     }
@@ -188,16 +203,23 @@ impl ConfiguredModel<'_> {
             operation.result.as_deref(),
             self.options.cas_returns,
         ) {
-            ("drain", Some(drained), _) => {
-                let results = drained.iter().map(|it| vec![*it]).chain([Vec::new()]);
+            ("drain", Some(drained_elements), _) => {
+                let results = drained_elements
+                    .iter()
+                    .map(|element| vec![*element])
+                    .chain([Vec::new()]);
                 let dequeue = |result| Step {
                     result: Some(result),
                     ..step.clone()
                 };
                 return results.map(dequeue).collect();
             }
-            ("cas", Some(found), Some(CasReturns::Found)) if found != [from] => step.f = "read",
-            ("cas", Some(left), Some(CasReturns::Left)) if left != [to] => step.f = "read",
+            ("cas", Some(previous_value), Some(CasReturns::Found)) if previous_value != [from] => {
+                step.f = "read"
+            }
+            ("cas", Some(resulting_value), Some(CasReturns::Left)) if resulting_value != [to] => {
+                step.f = "read"
+            }
             ("cas", Some(_), Some(CasReturns::Left)) => {
                 (step.span.outcome, step.result) = (Kind::Info, None);
             }
@@ -217,22 +239,22 @@ impl ConfiguredModel<'_> {
     /// each operation.
     fn has_order(&self, steps: &[Step], precedes: fn(Span, Span) -> bool) -> bool {
         let spans: Vec<Span> = steps.iter().map(|step| step.span).collect();
-        let states = [self.start.clone(), self.start.clone()];
-        any_execution(
+        let states = [self.initial_state.clone(), self.initial_state.clone()];
+        exists_execution(
             &spans,
             |a, b| (spans[a].start == spans[b].start && a < b) || precedes(spans[a], spans[b]),
             |order| {
                 can_run(
                     self.model,
                     &states,
-                    &Vec::from_iter(order.iter().map(|it| &steps[*it])),
+                    &Vec::from_iter(order.iter().map(|index| &steps[*index])),
                 )
             },
         )
     }
 
     /// Returns the operations on registers as transactions.
-    fn transactions(&self, steps: &[Step]) -> Txns {
+    fn transactions(&self, steps: &[Step]) -> TxnHistory {
         let transaction = |step: &Step| {
             let access = |is_read, value: &[i64]| transactions::Step {
                 is_read,
@@ -240,18 +262,18 @@ impl ConfiguredModel<'_> {
                 value: Vec::from_iter(
                     value
                         .iter()
-                        .filter(|it| **it != INITIAL)
-                        .map(|it| *it as usize),
+                        .filter(|element| **element != INITIAL_VALUE)
+                        .map(|element| *element as usize),
                 ),
             };
             let [from, to] = step.argument;
             match step.f {
-                "read" => Vec::from_iter(step.result.iter().map(|it| access(true, it))),
+                "read" => Vec::from_iter(step.result.iter().map(|result| access(true, result))),
                 "write" => vec![access(false, &[to])],
                 _ => vec![access(true, &[from]), access(false, &[to])],
             }
         };
-        Txns {
+        TxnHistory {
             is_list: false,
             spans: steps.iter().map(|step| step.span).collect(),
             steps: steps.iter().map(transaction).collect(),
@@ -259,10 +281,12 @@ impl ConfiguredModel<'_> {
     }
 
     fn verdict(&self, name: &str, steps: &[Step]) -> Verdict {
-        let Definition { precedes, is_exact } = Definition::of(name);
+        let OrderConstraint { precedes, is_exact } = OrderConstraint::for_model(name);
         match self.model {
-            "counter" if name == "eventual" => eventual::counter(steps, self.start[0]),
-            "set" if name == "eventual" => eventual::set(steps),
+            "counter" if name == "eventual" => {
+                eventual::counter_verdict(steps, self.initial_state[0])
+            }
+            "set" if name == "eventual" => eventual::set_verdict(steps),
             _ if is_exact => Verdict::from_valid(self.has_order(steps, precedes)),
             _ if self.is_register() && name != "eventual" => {
                 Verdict::from_valid(self.transactions(steps).holds(name))
@@ -274,18 +298,18 @@ impl ConfiguredModel<'_> {
 }
 
 /// A constraint on the order of operations that is sufficient for a consistency model.
-struct Definition {
+struct OrderConstraint {
     precedes: fn(Span, Span) -> bool,
     /// Whether the constraint is also necessary.
     is_exact: bool,
 }
 
-impl Definition {
-    fn of(name: &str) -> Definition {
+impl OrderConstraint {
+    fn for_model(name: &str) -> OrderConstraint {
         let name = if name == "eventual" {
             name
         } else {
-            definition(name)
+            canonical_name(name)
         };
         let has_sessions = name.starts_with("strong-session-")
             || [
@@ -297,7 +321,7 @@ impl Definition {
                 "writes-follow-reads",
             ]
             .contains(&name);
-        Definition {
+        OrderConstraint {
             precedes: if has_sessions {
                 Span::precedes_in_session
             } else if name.starts_with("strong-") || name == "eventual" {
@@ -313,10 +337,10 @@ impl Definition {
 
 pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let initial = options.initial.as_int();
-    let configured = ConfiguredModel {
+    let configured_model = ConfiguredModel {
         model,
         options,
-        start: Vec::from_iter(initial.or((model == "counter").then_some(0))),
+        initial_state: Vec::from_iter(initial.or((model == "counter").then_some(0))),
     };
     let mut names: Vec<&str> = options.consistency.iter().map(String::as_str).collect();
     if names.is_empty() {
@@ -324,15 +348,19 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     }
     // Transactional consistency models require unique values, so generate unique values if one of
     // those models is checked.
-    let as_transactions =
-        configured.is_register() && names.iter().any(|name| !Definition::of(name).is_exact);
-    let operations = configured.generate(as_transactions || rng.random_bool(0.6), rng);
-    let spans: Vec<Span> = operations.iter().map(|it| it.span).collect();
+    let is_checked_as_transactions = configured_model.is_register()
+        && names
+            .iter()
+            .any(|name| !OrderConstraint::for_model(name).is_exact);
+    let operations =
+        configured_model.generate(is_checked_as_transactions || rng.random_bool(0.6), rng);
+    let spans: Vec<Span> = operations.iter().map(|operation| operation.span).collect();
     let steps: Vec<Step> = operations
         .iter()
-        .flat_map(|it| configured.steps(it))
+        .flat_map(|operation| configured_model.steps(operation))
         .collect();
-    let is_indeterminate = |f| (steps.iter()).any(|it| it.f == f && it.span.outcome == Kind::Info);
+    let is_indeterminate =
+        |f| (steps.iter()).any(|step| step.f == f && step.span.outcome == Kind::Info);
     let is_eventual = names.contains(&"eventual");
     let is_untested = |step: &Step| match model {
         "set" => !eventual::is_set_tested(&steps, step.key, is_eventual),
@@ -342,15 +370,20 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     Case {
         text: to_edn(&spans, |operation, kind| {
             let step = &operations[operation];
-            keyed(options, step.key, step.f, &configured.value(step, kind))
+            format_keyed_fields(
+                options,
+                step.key,
+                step.f,
+                &configured_model.format_value(step, kind),
+            )
         }),
         verdict: names
             .iter()
-            .map(|name| configured.verdict(name, &steps))
+            .map(|name| configured_model.verdict(name, &steps))
             .max()
             .unwrap(),
         may_be_unknown: is_indeterminate("drain")
-            || (as_transactions && is_indeterminate("cas"))
+            || (is_checked_as_transactions && is_indeterminate("cas"))
             || steps.iter().any(is_untested),
     }
 }

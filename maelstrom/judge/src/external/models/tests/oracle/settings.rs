@@ -7,42 +7,43 @@ use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use crate::edn::Value;
-use crate::external::models::consistency::unsupported;
+use crate::external::models::consistency::unsupported_option_error;
 use crate::external::models::{CasReturns, Checker, Keys, NamedModel, Options, consistency_names};
 
 /// The value that `--initial` sets. No client writes it.
-pub(super) const INITIAL: i64 = 9;
+pub(super) const INITIAL_VALUE: i64 = 9;
 
 /// Sets one option.
 type Setter = fn(&NamedModel, &mut Options<'static>);
 
 /// Every value of every option that can change a verdict. [`describe`] fails to compile if
 /// [`Options`] gains a field.
-const OPTIONS: [Setter; 13] = [
-    |model, it| {
-        it.initial = match model.name {
-            "list-append" => Value::vector([INITIAL]),
-            _ => INITIAL.into(),
+const OPTION_SETTERS: [Setter; 13] = [
+    |model, options| {
+        options.initial = match model.name {
+            "list-append" => Value::vector([INITIAL_VALUE]),
+            _ => INITIAL_VALUE.into(),
         }
     },
-    |_, it| it.strict_nil = true,
-    |_, it| it.total = Some(10),
-    |_, it| it.overdrafts = true,
-    |_, it| it.keys = Some(Keys::Field),
-    |_, it| it.keys = Some(Keys::Value),
-    |_, it| it.keys = Some(Keys::None),
-    |_, it| it.increments_return_sums = Some(true),
-    |_, it| it.increments_return_sums = Some(false),
-    |_, it| it.cas_returns = Some(CasReturns::Found),
-    |_, it| it.cas_returns = Some(CasReturns::Left),
-    |_, it| it.cas_returns = Some(CasReturns::Version),
-    |_, it| it.numbers_as_text = true,
+    |_, options| options.strict_nil = true,
+    |_, options| options.total = Some(10),
+    |_, options| options.overdrafts = true,
+    |_, options| options.keys = Some(Keys::Field),
+    |_, options| options.keys = Some(Keys::Value),
+    |_, options| options.keys = Some(Keys::None),
+    |_, options| options.increments_return_sums = Some(true),
+    |_, options| options.increments_return_sums = Some(false),
+    |_, options| options.cas_returns = Some(CasReturns::Found),
+    |_, options| options.cas_returns = Some(CasReturns::Left),
+    |_, options| options.cas_returns = Some(CasReturns::Version),
+    |_, options| options.numbers_as_text = true,
 ];
 
 /// The consistency models for which non-transactional objects have a dedicated checker.
-const OBJECT_CONSISTENCIES: [&str; 4] = ["linearizable", "sequential", "serializable", "eventual"];
+const OBJECT_CONSISTENCY_MODELS: [&str; 4] =
+    ["linearizable", "sequential", "serializable", "eventual"];
 
-static NAMES: LazyLock<Vec<&str>> = LazyLock::new(consistency_names);
+static CONSISTENCY_NAMES: LazyLock<Vec<&str>> = LazyLock::new(consistency_names);
 
 pub(super) fn describe(options: &Options<'_>) -> String {
     let Options {
@@ -71,47 +72,48 @@ pub(super) fn describe(options: &Options<'_>) -> String {
 /// with each supported option, and once with no other option.
 pub(super) fn combinations(model: &NamedModel) -> Vec<Options<'static>> {
     let mut combinations = Vec::new();
-    for name in NAMES.iter().map(Some).chain([None]) {
-        let alone = Options {
+    for name in CONSISTENCY_NAMES.iter().map(Some).chain([None]) {
+        let base_options = Options {
             consistency: Vec::from_iter(name.map(|name| name.to_string())),
             ..Options::default()
         };
-        for set in OPTIONS {
-            let mut options = alone.clone();
-            set(model, &mut options);
+        for set_option in OPTION_SETTERS {
+            let mut options = base_options.clone();
+            set_option(model, &mut options);
             combinations.push(options);
         }
-        combinations.push(alone);
+        combinations.push(base_options);
     }
-    combinations.retain(|options| unsupported(model, options).is_none());
+    combinations.retain(|options| unsupported_option_error(model, options).is_none());
     combinations
 }
 
 /// Samples up to two consistency models and any number of options that the model accepts.
 pub(super) fn sample(model: &NamedModel, rng: &mut ChaCha8Rng) -> Options<'static> {
     let mut options = Options::default();
-    let mut change = |change: &dyn Fn(&mut Options<'static>)| {
-        let mut changed = options.clone();
-        change(&mut changed);
-        if unsupported(model, &changed).is_none() {
-            options = changed;
+    let mut apply_if_supported = |change: &dyn Fn(&mut Options<'static>)| {
+        let mut changed_options = options.clone();
+        change(&mut changed_options);
+        if unsupported_option_error(model, &changed_options).is_none() {
+            options = changed_options;
         }
     };
     for probability in [0.9, 0.1] {
-        let is_usual = matches!(model.checker, Checker::Objects(..)) && rng.random_bool(0.7);
-        let name = *if is_usual {
-            &OBJECT_CONSISTENCIES[..]
+        let uses_object_consistency =
+            matches!(model.checker, Checker::Objects(..)) && rng.random_bool(0.7);
+        let name = *if uses_object_consistency {
+            &OBJECT_CONSISTENCY_MODELS[..]
         } else {
-            &NAMES
+            &CONSISTENCY_NAMES
         }
         .choose(rng)
         .unwrap();
         if rng.random_bool(probability) {
-            change(&|it| it.consistency.push(name.to_owned()));
+            apply_if_supported(&|options| options.consistency.push(name.to_owned()));
         }
     }
-    for set in OPTIONS.iter().filter(|_| rng.random_bool(0.2)) {
-        change(&|it| set(model, it));
+    for set_option in OPTION_SETTERS.iter().filter(|_| rng.random_bool(0.2)) {
+        apply_if_supported(&|options| set_option(model, options));
     }
     options
 }

@@ -1,11 +1,11 @@
 //! Reads the times of an entry. An entry has either one timestamp, or both the start time and the
 //! end time of an operation.
 
-use super::{Draft, Field, Moment, ResolvedField, Transcript};
-use crate::external::reader::time::Stamp;
+use super::{DraftEntry, Field, ResolvedField, Timestamp, Transcript};
+use crate::external::reader::time::RawTime;
 use crate::history::Kind;
 
-impl Draft {
+impl DraftEntry {
     /// Returns whether the entry holds both an invocation and its completion, with their times. In a
     /// file with invocations, a start or an end is ignored if the entry also has a `time`.
     pub(super) fn is_single_entry_operation(
@@ -13,7 +13,7 @@ impl Draft {
         kind: Option<Kind>,
         has_invocations: bool,
     ) -> bool {
-        let has = |field| !self.at(field).is_absent();
+        let has = |field| !self.get(field).is_absent();
         if kind == Some(Kind::Invoke) {
             false
         } else if has_invocations {
@@ -25,44 +25,52 @@ impl Draft {
 
     /// If the entry has no time field, uses the start as the time of an invocation, and the end as
     /// the time of a completion.
-    pub(super) fn single_time(&mut self, kind: Option<Kind>) {
+    pub(super) fn use_start_or_end_as_time(&mut self, kind: Option<Kind>) {
         let field = if kind == Some(Kind::Invoke) {
             Field::Start
         } else {
             Field::End
         };
-        if self.at(Field::Time).is_absent() && !self.at(field).is_absent() {
-            self.rename(field, Field::Time);
+        if self.get(Field::Time).is_absent() && !self.get(field).is_absent() {
+            self.change_meaning(field, Field::Time);
         }
     }
 
     /// Removes and returns the time of an invocation or a completion.
-    pub(super) fn moment(&mut self, transcript: &mut Transcript) -> Result<Moment, String> {
-        transcript.time_name = transcript
-            .time_name
+    pub(super) fn take_timestamp(
+        &mut self,
+        transcript: &mut Transcript,
+    ) -> Result<Timestamp, String> {
+        transcript.time_field_name = transcript
+            .time_field_name
             .max(self.resolved_field(Field::Time).name);
-        let stamp = self.stamp(Field::Time, transcript)?;
-        Ok(stamp.map_or(Moment::NONE, |stamp| transcript.times.moment(stamp)))
+        let raw_time = self.take_raw_time(Field::Time, transcript)?;
+        Ok(raw_time.map_or(Timestamp::NONE, |raw_time| {
+            transcript.time_normalizer.make_timestamp(raw_time)
+        }))
     }
 
     /// Removes and returns the start time and, if present, the end time of a single-entry
     /// operation.
-    pub(super) fn span(
+    pub(super) fn take_interval(
         &mut self,
         transcript: &mut Transcript,
-    ) -> Result<(Moment, Option<Moment>), String> {
-        let has = |field| !self.at(field).is_absent();
+    ) -> Result<(Timestamp, Option<Timestamp>), String> {
+        let has = |field| !self.get(field).is_absent();
         let (start, end) = match (has(Field::Start), has(Field::End), has(Field::Duration)) {
             (false, _, false) => (Field::Time, Field::End),
             (true, false, false) => (Field::Start, Field::Time),
             _ => (Field::Start, Field::End),
         };
-        let (mut start, mut end) = (self.stamp(start, transcript)?, self.stamp(end, transcript)?);
+        let (mut start, mut end) = (
+            self.take_raw_time(start, transcript)?,
+            self.take_raw_time(end, transcript)?,
+        );
         if start.is_none() || end.is_none() {
             let name = self.resolved_field(Field::Duration).name;
-            if let Some(duration) = self.stamp(Field::Duration, transcript)? {
-                let shifted = |stamp: Stamp, sign| {
-                    stamp.shifted(duration, sign).ok_or_else(|| {
+            if let Some(duration) = self.take_raw_time(Field::Duration, transcript)? {
+                let shift = |raw_time: RawTime, sign| {
+                    raw_time.shifted(duration, sign).ok_or_else(|| {
                         let name = transcript.cells.interned(name);
                         format!(
                             "the time and :{name} may have different units: put the unit in both names, such as \
@@ -71,28 +79,36 @@ impl Draft {
                     })
                 };
                 (start, end) = match (start, end) {
-                    (Some(start), _) => (Some(start), Some(shifted(start, 1)?)),
-                    (_, end) => (end.map(|end| shifted(end, -1)).transpose()?, end),
+                    (Some(start), _) => (Some(start), Some(shift(start, 1)?)),
+                    (_, end) => (end.map(|end| shift(end, -1)).transpose()?, end),
                 };
             }
         }
         let start =
             start.ok_or("an entry for a whole operation needs the time at which it began")?;
-        let end = end.filter(|end| !end.means_never(start));
-        let (began, ended) = (
-            transcript.times.moment(start),
-            end.map(|end| transcript.times.moment(end)),
+        let end = end.filter(|end| !end.is_missing_end_placeholder(start));
+        let (start_time, end_time) = (
+            transcript.time_normalizer.make_timestamp(start),
+            end.map(|end| transcript.time_normalizer.make_timestamp(end)),
         );
-        Ok((began, ended))
+        Ok((start_time, end_time))
     }
 
-    fn stamp(&mut self, field: Field, transcript: &Transcript) -> Result<Option<Stamp>, String> {
-        let (ResolvedField { unit, name, .. }, cell) =
-            (self.resolved_field(field), self.take(field));
+    fn take_raw_time(
+        &mut self,
+        field: Field,
+        transcript: &Transcript,
+    ) -> Result<Option<RawTime>, String> {
+        let (
+            ResolvedField {
+                unit_nanos, name, ..
+            },
+            cell,
+        ) = (self.resolved_field(field), self.take_field(field));
         if cell.is_nothing() {
             return Ok(None);
         }
-        Stamp::of(cell, unit, &transcript.cells)
+        RawTime::parse(cell, unit_nanos, &transcript.cells)
             .map(Some)
             .ok_or_else(|| {
                 format!(
