@@ -29,21 +29,21 @@ const FAULT_INTERVAL: Duration = secs(10);
 pub struct RunResponse {
     /// The name of the challenge.
     pub challenge: String,
-    /// The name of the step.
+    /// The name of the lesson step, which selects the node implementation.
     pub step: String,
     /// The seed of the run.
     pub seed: u64,
-    /// The nodes, the load and the network of the run.
+    /// The cluster size, client load, latency and duration of the run.
     pub setting: Setting,
     /// `valid`, `invalid` or `unknown`.
     pub verdict: &'static str,
     /// The checker's explanation of why the run is not valid.
     pub explanation: Option<String>,
-    /// The first anomaly, if the recorded data is enough to explain it.
+    /// An explanation of the first anomaly, if the run recorded enough data to produce one.
     pub story: Option<AnomalyExplanation>,
     /// The run's metrics.
     pub figures: Vec<Figure>,
-    /// The recording in the player's format, without message bodies.
+    /// The recording, in the format that Eddy's web player reads, without message bodies.
     pub run: Json,
     /// The message bodies.
     pub bodies: Vec<String>,
@@ -58,9 +58,9 @@ pub struct AnomalyExplanation {
     pub headline: String,
     /// The events that led to the anomaly, in chronological order.
     pub events: Vec<Event>,
-    /// The picture for wide screens, as SVG without a style sheet.
+    /// A diagram of the events for wide screens, as SVG without a style sheet.
     pub wide: String,
-    /// The picture for phones.
+    /// The same diagram for narrow screens, such as phones.
     pub narrow: String,
 }
 
@@ -76,7 +76,7 @@ pub struct Event {
 /// A metric of a run.
 #[derive(Debug, Serialize)]
 pub struct Figure {
-    /// The name, which ends in its unit if there is one: `messages-per-op`, `stable-latency-median-ms`.
+    /// The metric's name, such as `messages-per-op` or `stable-latency-median-ms`. The unit, if any, is the suffix.
     pub name: String,
     /// The measured value.
     pub value: f64,
@@ -99,12 +99,12 @@ pub fn respond(request: &RunRequest) -> Result<RunResponse, String> {
 /// Simulates a request whose defaults have been resolved.
 pub(crate) fn respond_resolved(resolved: Resolved) -> Result<RunResponse, String> {
     let run = run_simulation(&resolved)?;
-    Ok(RunResponse::of(&run, resolved))
+    Ok(RunResponse::from_run(&run, resolved))
 }
 
 impl RunResponse {
     /// Builds the response for a finished run.
-    pub(crate) fn of(run: &Run, request: Resolved) -> RunResponse {
+    pub(crate) fn from_run(run: &Run, request: Resolved) -> RunResponse {
         let table = run.message_table();
         let anomaly_explanation = Explanation::of(run.results(), run.history(), Some(&table));
         let recording = (!request.brief).then(|| {
@@ -134,17 +134,17 @@ impl RunResponse {
 
 /// Runs the simulation for a resolved request.
 pub(crate) fn run_simulation(request: &Resolved) -> Result<Run, String> {
-    let make_node = request.step.nodes();
+    let make_node = request.step.node_factory();
     let (simulation, mut load) = prepare(request);
     let mut simulation = simulation.nodes(request.setting.nodes, move |cx: &Context| make_node(cx));
-    if let Some(reduction) = &request.shrunk {
+    if let Some(reduction) = &request.reduction {
         simulation.reduce(reduction.clone(), &mut load);
     }
     validate(&simulation, &load)?;
     Ok(simulation.run_once(load))
 }
 
-/// Returns the simulation for a request, without its nodes, and the client load.
+/// Builds the simulation and the client load for a request. The caller must add the nodes.
 pub(crate) fn prepare(request: &Resolved) -> (Simulation, Load) {
     let Resolved { setting, .. } = request;
     let load = Load::of_any(request.challenge.workload.clone());
@@ -161,8 +161,8 @@ pub(crate) fn prepare(request: &Resolved) -> (Simulation, Load) {
         .latency(Latency::constant(ms(setting.latency_ms)))
         .record_all_messages()
         .watch_states();
-    // Attach no schedule if the adversary is the only source of requests. The adversary then numbers its keys and
-    // values from 0, which keeps them short enough for pictures.
+    // Do not attach a schedule if the adversary (an adaptive nemesis) is the only source of requests. Without a
+    // schedule, the adversary numbers its keys and values from 0, so they are short enough for pictures.
     let commands = &request.commands;
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());
@@ -181,7 +181,7 @@ pub(crate) fn validate(simulation: &Simulation, load: &Load) -> Result<(), Strin
 
 fn metrics(run: &Run, table: &MessageTable) -> Vec<Figure> {
     let results = run.results();
-    let milliseconds = |latency: Duration| latency.as_secs_f64() * 1000.0;
+    let to_millis = |latency: Duration| latency.as_secs_f64() * 1000.0;
     let mut metrics = vec![
         ("operations", run.operations() as f64),
         ("messages", table.rows.len() as f64),
@@ -195,17 +195,18 @@ fn metrics(run: &Run, table: &MessageTable) -> Vec<Figure> {
         metrics.extend(
             latencies
                 .quantile(quantile)
-                .map(|latency| (name, milliseconds(latency))),
+                .map(|latency| (name, to_millis(latency))),
         );
     }
-    if let Some(set) = results.workload_as::<SetAnalysis>() {
+    if let Some(set_analysis) = results.workload_as::<SetAnalysis>() {
         for (name, quantile) in [
             ("stable-latency-median-ms", 0.5),
             ("stable-latency-max-ms", 1.0),
         ] {
             metrics.extend(
-                set.stable_latency(quantile)
-                    .map(|latency| (name, milliseconds(latency))),
+                set_analysis
+                    .stable_latency(quantile)
+                    .map(|latency| (name, to_millis(latency))),
             );
         }
     }

@@ -1,9 +1,9 @@
 //! The simulator behind the book. It takes a request ([`RunRequest`]), runs a challenge's cluster in virtual time, and
 //! returns a response ([`RunResponse`]).
 //!
-//! A simulated run is a function of its seed and its commands, so a page does not need to keep a cluster running. To
-//! inject a command, the page adds a line to the request and repeats the simulation. Everything before the command's
-//! time stays the same.
+//! A simulated run is fully determined by its seed and its commands, so a web page of the book does not need to keep a
+//! cluster running. To inject a command, the page adds a line to the request and reruns the simulation. Everything
+//! before the command's time stays the same.
 //!
 //! ```
 //! let request = book::RunRequest {
@@ -25,8 +25,8 @@
 //! # Reading order
 //!
 //! Start with `question.rs` and `answer.rs`, which define the request and the response. `catalog/` lists the challenges
-//! and their steps. `own/` runs nodes that the reader has written. `pictures/` generates the pictures and numbers in
-//! the lessons.
+//! and their steps (the successive implementations in a lesson). `own/` runs nodes that the reader has written.
+//! `pictures/` generates the pictures and numbers in the lessons.
 
 mod answer;
 pub mod catalog;

@@ -36,8 +36,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// Handles one line of input. This is the entry point for web pages, which cannot let a program block on input. Pages
-/// call it after [`main`] has returned.
+/// Handles one line of input. This function is the entry point for web pages, which cannot let a program block on
+/// input. JavaScript calls it by name after [`main`] has returned.
 #[cfg(target_family = "wasm")]
 #[expect(unsafe_code, reason = "a page finds the function by its name")]
 #[unsafe(no_mangle)]

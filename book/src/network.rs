@@ -7,21 +7,22 @@ use serde::Deserialize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Network {
-    /// As in the official tests: a node receives one message at a time, so a message that is still in flight delays
-    /// those behind it, including requests of clients.
+    /// Maelstrom's model, which the official tests use. A node receives one message at a time, so an in-flight message
+    /// delays all later messages to that node, including client requests.
     Maelstrom,
-    /// Each message arrives after its own latency, and a command can hold, drop or deliver it.
+    /// Each message arrives after its own latency, and a command in the schedule can hold, drop or deliver a single
+    /// message.
     Independent,
 }
 
 impl Network {
     /// Returns the schedule for a run on this network, or an error if a command requires the `Independent` model.
-    pub fn adapt(self, commands: Schedule) -> Result<Schedule, String> {
+    pub fn adapt_schedule(self, schedule: Schedule) -> Result<Schedule, String> {
         match self {
-            Network::Maelstrom => commands
+            Network::Maelstrom => schedule
                 .on_maelstrom_network()
                 .map_err(|problem| format!("{problem}; set network to \"independent\"")),
-            Network::Independent => Ok(commands),
+            Network::Independent => Ok(schedule),
         }
     }
 }

@@ -20,7 +20,7 @@ const MAX_RATE: f64 = 1000.0;
 /// The maximum latency, in milliseconds.
 const MAX_LATENCY_MS: u64 = 10_000;
 
-/// The maximum duration of the main phase, in seconds.
+/// The maximum duration of the main phase, during which clients send requests, in seconds.
 const MAX_SECONDS: u64 = 120;
 
 /// The maximum number of client threads.
@@ -32,7 +32,7 @@ const MAX_CLIENTS: usize = 1000;
 pub struct RunRequest {
     /// The name of the challenge, such as `broadcast`.
     pub challenge: String,
-    /// The name of the step; by default the last one.
+    /// The name of the lesson step, which selects the node implementation. Defaults to the last step.
     #[serde(default)]
     pub step: Option<String>,
     /// The random seed; 1 by default.
@@ -41,13 +41,14 @@ pub struct RunRequest {
     /// The number of nodes.
     #[serde(default)]
     pub nodes: Option<usize>,
-    /// Operations per second, over all clients. With 0, only the commands and the adversary send requests.
+    /// The total request rate of all clients, in operations per second. If it is 0, requests come only from `commands`
+    /// and from the `adversary` fault.
     #[serde(default)]
     pub rate: Option<f64>,
     /// The one-way latency between nodes, in milliseconds.
     #[serde(default)]
     pub latency_ms: Option<u64>,
-    /// The length of the main phase, in seconds.
+    /// The duration of the main phase, in seconds.
     #[serde(default)]
     pub seconds: Option<u64>,
     /// The commands to apply to the cluster, as lines of a [schedule](eddy_bench::steering).
@@ -62,10 +63,10 @@ pub struct RunRequest {
     /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
     #[serde(default)]
     pub availability: Option<String>,
-    /// Options of the workload, such as `consistency-models`.
+    /// Workload options, such as `consistency-models`.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// Whether the caller executes the nodes itself, through a [`Conversation`](crate::Conversation). If so, the step
+    /// Whether the caller executes the nodes itself, through a [`Conversation`](crate::Conversation). If so, `step`
     /// only supplies defaults for the other fields.
     #[serde(default)]
     pub own: bool,
@@ -87,16 +88,16 @@ pub(crate) struct Resolved {
     /// The workload's options that differ from their defaults.
     pub options: Vec<(String, String)>,
     pub brief: bool,
-    /// The operations and faults that the shrinker kept, or `None` for a complete run.
-    pub shrunk: Option<Reduction>,
+    /// The operations and faults that the shrinker kept, or `None` if the run is not shrunk.
+    pub reduction: Option<Reduction>,
 }
 
 impl Resolved {
     /// Applies the reduction that a shrinker token describes, if a token is given.
-    pub fn shrunk_to(self, token: Option<&str>) -> Result<Resolved, String> {
-        let shrunk = token.map(str::parse).transpose();
+    pub fn with_shrink_token(self, token: Option<&str>) -> Result<Resolved, String> {
+        let reduction = token.map(str::parse).transpose();
         Ok(Resolved {
-            shrunk: shrunk.map_err(|problem| format!("shrunk: {problem}"))?,
+            reduction: reduction.map_err(|problem| format!("shrunk: {problem}"))?,
             ..self
         })
     }
@@ -131,10 +132,10 @@ impl RunRequest {
             )?,
             seconds: value_in_range("seconds", self.seconds, defaults.seconds, 1..=MAX_SECONDS)?,
         };
-        let names: Vec<String> = (0..setting.nodes).map(|node| format!("n{node}")).collect();
-        let commands = Schedule::parse(&self.commands, &names)
+        let node_names: Vec<String> = (0..setting.nodes).map(|node| format!("n{node}")).collect();
+        let commands = Schedule::parse(&self.commands, &node_names)
             .and_then(|commands| commands.with_rates_up_to(MAX_RATE))
-            .and_then(|commands| network.adapt(commands));
+            .and_then(|commands| network.adapt_schedule(commands));
         let fault_registry = Faults::default();
         for fault in &self.faults {
             fault_registry.find(fault)?;
@@ -150,16 +151,16 @@ impl RunRequest {
                 .map(|clients| value_in_range("concurrency", Some(clients), 1, 1..=MAX_CLIENTS))
                 .transpose()?,
             availability: availability.map_err(|problem| format!("availability: {problem}"))?,
-            options: self.options_of(&challenge)?,
+            options: self.workload_options(&challenge)?,
             brief: self.brief,
-            shrunk: None,
+            reduction: None,
             challenge,
             step,
         })
     }
 
     /// Returns the challenge's workload options, followed by the request's.
-    fn options_of(&self, challenge: &Challenge) -> Result<Vec<(String, String)>, String> {
+    fn workload_options(&self, challenge: &Challenge) -> Result<Vec<(String, String)>, String> {
         let specs = challenge.workload.options();
         for (name, value) in &self.options {
             let spec = specs.iter().find(|spec| spec.name == *name);
@@ -181,12 +182,13 @@ fn value_in_range<T: PartialOrd + std::fmt::Display>(
     range: std::ops::RangeInclusive<T>,
 ) -> Result<T, String> {
     let value = requested.unwrap_or(default);
-    match range.contains(&value) {
-        true => Ok(value),
-        false => Err(format!(
+    if range.contains(&value) {
+        Ok(value)
+    } else {
+        Err(format!(
             "{name} must be from {} to {}, not {value}",
             range.start(),
             range.end()
-        )),
+        ))
     }
 }

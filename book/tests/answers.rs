@@ -7,7 +7,7 @@ use eddy_bench::workload::Broadcast;
 use serde_json::{Value as Json, json};
 
 /// A schedule that splits the cluster in two from 3 s to 6 s.
-const SPLIT: &str = r#"
+const PARTITION_SCHEDULE: &str = r#"
 {"at":3,"do":"cut","groups":[["n0","n1","n2"],["n3","n4"]]}
 {"at":6,"do":"heal"}
 "#;
@@ -22,7 +22,7 @@ fn simulate(challenge: &str, step: &str, commands: &str) -> RunResponse {
 }
 
 #[test]
-fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
+fn correct_steps_pass_and_final_solutions_report_state() {
     for challenge in catalog::all() {
         let is_correct = |step: &&catalog::Step| !step.summary.contains("Wrong");
         for step in challenge.steps.iter().filter(is_correct) {
@@ -48,18 +48,24 @@ fn every_correct_step_is_valid_and_every_solution_reports_its_state() {
 }
 
 #[test]
-fn flooding_loses_values_in_a_partition_and_retrying_does_not() {
-    let flood = simulate("broadcast", "flood", SPLIT);
+fn partition_loses_values_with_flooding_but_not_with_retries() {
+    let flood = simulate("broadcast", "flood", PARTITION_SCHEDULE);
     assert_eq!(flood.verdict, "invalid");
-    let story = flood.story.expect("a lost value has an explanation");
-    assert_eq!(story.anomaly, "lost");
-    assert_eq!(flood.run["findings"][0]["text"], story.headline.as_str());
-    assert_eq!(simulate("broadcast", "retry", SPLIT).verdict, "valid");
+    let explanation = flood.story.expect("a lost value has an explanation");
+    assert_eq!(explanation.anomaly, "lost");
+    assert_eq!(
+        flood.run["findings"][0]["text"],
+        explanation.headline.as_str()
+    );
+    assert_eq!(
+        simulate("broadcast", "retry", PARTITION_SCHEDULE).verdict,
+        "valid"
+    );
 }
 
 #[test]
-fn run_on_maelstroms_network_has_the_latency_of_a_run_without_a_schedule() {
-    let longest_ms = |network: &str| {
+fn maelstrom_network_model_matches_plain_simulation_latency() {
+    let max_latency_ms = |network: &str| {
         let request = json!({
             "challenge": "broadcast", "step": "flood", "network": network, "brief": true,
             "nodes": 5, "rate": 20, "latency_ms": 100, "seconds": 2,
@@ -67,39 +73,44 @@ fn run_on_maelstroms_network_has_the_latency_of_a_run_without_a_schedule() {
         let response = Conversation::default().handle_line(&request.to_string());
         let response: Json = serde_json::from_str(&response).unwrap();
         let mut metrics = response["figures"].as_array().unwrap().iter();
-        let longest = metrics.find(|metric| metric["name"] == "latency-max-ms");
-        longest.unwrap()["value"].as_f64().unwrap()
+        let max_latency = metrics.find(|metric| metric["name"] == "latency-max-ms");
+        max_latency.unwrap()["value"].as_f64().unwrap()
     };
-    let official = Simulation::new(1)
+    let reference_run = Simulation::new(1)
         .latency(Latency::constant(ms(100)))
         .nodes(5, |cx: &glomers::Context| {
             broadcast::Strategy::Flood.node(cx)
         })
         .run_once(Load::of(Broadcast).rate(20.0).time_limit(secs(2)));
-    let expected = official.history().ok_latencies(None).quantile(1.0).unwrap();
-    assert!((longest_ms("maelstrom") - expected.as_secs_f64() * 1000.0).abs() < 1e-6);
-    assert!(longest_ms("independent") < longest_ms("maelstrom"));
+    let expected = reference_run
+        .history()
+        .ok_latencies(None)
+        .quantile(1.0)
+        .unwrap();
+    assert!((max_latency_ms("maelstrom") - expected.as_secs_f64() * 1000.0).abs() < 1e-6);
+    assert!(max_latency_ms("independent") < max_latency_ms("maelstrom"));
 }
 
 #[test]
-fn command_changes_nothing_before_its_time() {
-    let [before, after] = ["", r#"{"at":6,"do":"kill","node":"n1"}"#].map(|commands| {
-        let run = simulate("broadcast", "retry", commands);
-        let times = run.run["m"]["t"].as_array().expect("a column").clone();
-        let mut sent_us = 0;
-        let earlier_messages = times.iter().take_while(|difference| {
-            sent_us += difference.as_i64().expect("a number");
-            sent_us < 6_000_000
+fn command_does_not_affect_earlier_messages() {
+    let [without_command, with_command] =
+        ["", r#"{"at":6,"do":"kill","node":"n1"}"#].map(|commands| {
+            let run = simulate("broadcast", "retry", commands);
+            let time_deltas = run.run["m"]["t"].as_array().expect("a column").clone();
+            let mut sent_us = 0;
+            let earlier_messages = time_deltas.iter().take_while(|delta| {
+                sent_us += delta.as_i64().expect("a number");
+                sent_us < 6_000_000
+            });
+            let count = earlier_messages.count();
+            assert!(count > 50, "{count} messages were sent before the command");
+            run.bodies[..count].to_vec()
         });
-        let count = earlier_messages.count();
-        assert!(count > 50, "{count} messages were sent before the command");
-        run.bodies[..count].to_vec()
-    });
-    assert_eq!(before, after);
+    assert_eq!(without_command, with_command);
 }
 
 #[test]
-fn invalid_request_returns_an_error_with_the_valid_choices() {
+fn invalid_request_error_lists_valid_choices() {
     let broadcast = RunRequest::about("broadcast");
     let cases = [
         (

@@ -11,7 +11,8 @@ use book::{RunRequest, respond};
 use module::skipped;
 use serde_json::Value as Json;
 
-/// Runs the module as the pages do, with requests on standard input.
+/// A Node.js script that runs the module the same way as the book's web pages do. It reads requests from standard
+/// input.
 const SCRIPT: &str = "
 import { readFileSync } from 'node:fs';
 const [script, module] = process.argv.slice(1);
@@ -20,7 +21,7 @@ const ask = await start(await WebAssembly.compile(readFileSync(module)));
 for (const line of readFileSync(0, 'utf8').split('\\n')) process.stdout.write(`${ask(line)}\\n`);
 ";
 
-const QUESTIONS: [&str; 4] = [
+const REQUESTS: [&str; 4] = [
     r#"{"challenge":"broadcast","step":"flood","seed":3,"commands":"{\"at\":3,\"do\":\"cut\",\"groups\":[[\"n0\"],[\"n1\",\"n2\"]]}"}"#,
     r#"{"challenge":"leader-election","step":"lease","seed":7,"commands":"{\"at\":4,\"do\":\"kill\",\"node\":\"n0\"}"}"#,
     r#"{"challenge":"kafka"}"#,
@@ -41,7 +42,7 @@ fn run_in_nodejs(module: &Path) -> Option<String> {
     };
     let mut input = node.stdin.take().expect("the input is a pipe");
     input
-        .write_all(QUESTIONS.join("\n").as_bytes())
+        .write_all(REQUESTS.join("\n").as_bytes())
         .expect("Node.js reads its input");
     drop(input);
     let output = node.wait_with_output().expect("Node.js exits");
@@ -53,19 +54,19 @@ fn run_in_nodejs(module: &Path) -> Option<String> {
 }
 
 /// Describes the first difference between two responses, with its path and both values.
-fn difference(native: &Json, wasm: &Json, location: &str) -> Option<String> {
-    let child_difference =
-        |key: &str, a: &Json, b: &Json| difference(a, b, &format!("{location} {key}"));
+fn first_difference(native: &Json, wasm: &Json, location: &str) -> Option<String> {
+    let compare_children =
+        |key: &str, a: &Json, b: &Json| first_difference(a, b, &format!("{location} {key}"));
     match (native, wasm) {
         (Json::Object(a), Json::Object(b)) if a.len() == b.len() => {
             let mut pairs = a.iter();
             pairs.find_map(|(key, value)| {
-                child_difference(key, value, b.get(key).unwrap_or(&Json::Null))
+                compare_children(key, value, b.get(key).unwrap_or(&Json::Null))
             })
         }
         (Json::Array(a), Json::Array(b)) if a.len() == b.len() => {
             let mut pairs = a.iter().zip(b).enumerate();
-            pairs.find_map(|(at, (a, b))| child_difference(&at.to_string(), a, b))
+            pairs.find_map(|(index, (a, b))| compare_children(&index.to_string(), a, b))
         }
         (a, b) => (a != b).then(|| format!("{location}: {a} natively, {b} in the module")),
     }
@@ -73,18 +74,18 @@ fn difference(native: &Json, wasm: &Json, location: &str) -> Option<String> {
 
 #[test]
 #[ignore = "needs WebAssembly; `make ci` runs it"]
-fn module_gives_the_same_run_as_the_native_program_message_for_message() {
-    let Some(answers) = module::module().and_then(|module| run_in_nodejs(&module)) else {
+fn module_gives_the_same_run_as_the_native_program() {
+    let Some(responses) = module::find_or_build().and_then(|module| run_in_nodejs(&module)) else {
         return;
     };
-    let answers: Vec<Json> = answers
+    let responses: Vec<Json> = responses
         .lines()
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
-    assert_eq!(answers.len(), QUESTIONS.len());
-    for (text, wasm) in QUESTIONS.iter().zip(answers) {
-        let request: RunRequest = serde_json::from_str(text).unwrap();
+    assert_eq!(responses.len(), REQUESTS.len());
+    for (request_json, wasm) in REQUESTS.iter().zip(responses) {
+        let request: RunRequest = serde_json::from_str(request_json).unwrap();
         let native = serde_json::to_value(respond(&request).unwrap()).unwrap();
-        assert_eq!(difference(&native, &wasm, text), None);
+        assert_eq!(first_difference(&native, &wasm, request_json), None);
     }
 }

@@ -12,9 +12,9 @@ use flate2::write::GzEncoder;
 use lzma_rust2::{LzmaOptions, LzmaWriter};
 use serde_json::json;
 
-use crate::page::PREVIEW;
+use crate::page::PREVIEW_IMAGE;
 
-/// The style sheets of Eddy's pages, followed by the book's own.
+/// The style sheets of Eddy's pages, followed by the book's style sheet.
 const STYLES: [&str; 4] = [
     "maelstrom/src/report/assets/page.css",
     "maelstrom/src/report/assets/cluster/cluster.css",
@@ -23,41 +23,47 @@ const STYLES: [&str; 4] = [
 ];
 
 /// The file name of the WebAssembly decompressor, which is built in the same directory as the simulator.
-const UNPACKER: &str = "book-unpack.wasm";
+const DECOMPRESSOR_FILE: &str = "book-unpack.wasm";
 
-/// The size of the LZMA dictionary in bytes. It covers the whole module, and decompression needs this much memory.
+/// The size of the LZMA dictionary in bytes. The dictionary is large enough for the whole WebAssembly module.
+/// Decompression needs this much memory.
 const DICTIONARY_SIZE: u32 = 8 << 20;
 
 /// Writes the assets to the root of the site. A draft build uses faster, weaker compression.
-pub fn write(repository: &Path, module: &Path, out: &Path, is_draft: bool) -> Result<()> {
+pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -> Result<()> {
     let styles = STYLES
         .iter()
         .map(|path| fs::read_to_string(repository.join(path)).with_context(|| (*path).to_owned()));
-    fs::write(out.join("book.css"), styles.collect::<Result<String>>()?)?;
+    fs::write(
+        out_dir.join("book.css"),
+        styles.collect::<Result<String>>()?,
+    )?;
     let read =
         |path: &Path| fs::read(path).with_context(|| format!("the module {}", path.display()));
-    let unpacker = gzip(&read(&module.with_file_name(UNPACKER))?)?;
+    let decompressor = gzip(&read(&module.with_file_name(DECOMPRESSOR_FILE))?)?;
     let simulator = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
-    fs::write(out.join("unpack.wasm.gz"), &unpacker)?;
-    fs::write(out.join("clusters.wasm.lzma"), &simulator)?;
+    fs::write(out_dir.join("unpack.wasm.gz"), &decompressor)?;
+    fs::write(out_dir.join("clusters.wasm.lzma"), &simulator)?;
     // Pages opened from a `file:` URL load the same two files from a script instead.
-    let encoded_modules = [unpacker, simulator].map(|packed| BASE64_STANDARD.encode(packed));
+    let encoded_modules =
+        [decompressor, simulator].map(|compressed| BASE64_STANDARD.encode(compressed));
     let script = format!("globalThis.CLUSTERS = {};\n", json!(encoded_modules));
-    fs::write(out.join("clusters.js"), script)?;
-    let preview = repository.join("book/site/assets").join(PREVIEW);
-    fs::copy(&preview, out.join(PREVIEW)).with_context(|| format!("{}", preview.display()))?;
-    bundle(repository, out)
+    fs::write(out_dir.join("clusters.js"), script)?;
+    let preview = repository.join("book/site/assets").join(PREVIEW_IMAGE);
+    fs::copy(&preview, out_dir.join(PREVIEW_IMAGE))
+        .with_context(|| format!("{}", preview.display()))?;
+    bundle_scripts(repository, out_dir)
 }
 
 /// Writes the scripts, the editor's style sheet and the licenses of the bundled libraries.
-fn bundle(repository: &Path, out: &Path) -> Result<()> {
+fn bundle_scripts(repository: &Path, out_dir: &Path) -> Result<()> {
     ensure!(
         repository.join("book/node_modules").is_dir(),
         "the book's JavaScript libraries are missing: run `npm ci --prefix book`"
     );
     let status = Command::new("node")
         .arg(repository.join("book/site/bundle.mjs"))
-        .arg(out)
+        .arg(out_dir)
         .status()
         .context("cannot run `node`: building the book needs Node.js 20 or later")?;
     ensure!(status.success(), "bundling the book's scripts failed");

@@ -7,34 +7,37 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 
-use crate::lesson::Script;
+use crate::lesson::LessonSpec;
 
-/// Fails if a script names a step that the module's catalog lacks. With `runs_scenarios`, it also fails if a scenario
-/// does not give its expected verdict. Each mismatch is printed to standard error.
+/// Fails if a `lesson.toml` names a step that is missing from the simulator's catalog. If `should_run_scenarios` is
+/// set, also fails if a scenario does not produce its expected verdict. Each mismatch is printed to standard error.
 pub fn check(
     repository: &Path,
     module: &Path,
-    scripts: &[Script],
-    runs_scenarios: bool,
+    specs: &[LessonSpec],
+    should_run_scenarios: bool,
 ) -> Result<()> {
-    let lessons: Vec<_> = scripts.iter().map(Script::about).collect();
-    let input = json!({ "lessons": lessons, "runsScenarios": runs_scenarios });
+    let lessons: Vec<_> = specs.iter().map(LessonSpec::page_data).collect();
+    let input = json!({ "lessons": lessons, "runsScenarios": should_run_scenarios });
     ensure!(
         module.is_file(),
         "cannot find the module {}",
         module.display()
     );
-    let mut node = Command::new("node")
+    let mut node_process = Command::new("node")
         .arg(repository.join("book/site/claims.mjs"))
         .arg(module)
         .stdin(Stdio::piped())
         .spawn()
         .context("cannot run `node`: building the book needs Node.js 20 or later")?;
-    let mut stdin = node.stdin.take().context("`node` has no standard input")?;
+    let mut stdin = node_process
+        .stdin
+        .take()
+        .context("`node` has no standard input")?;
     let write_result = stdin.write_all(input.to_string().as_bytes());
     drop(stdin);
     ensure!(
-        node.wait()?.success(),
+        node_process.wait()?.success(),
         "the lessons do not match the simulator in {}",
         module.display()
     );

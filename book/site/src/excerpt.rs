@@ -17,7 +17,7 @@ pub struct Location {
     pub line: usize,
 }
 
-/// The sources of a challenge.
+/// The path and contents of each source file of a challenge.
 pub struct Sources(Vec<(PathBuf, String)>);
 
 impl Sources {
@@ -48,7 +48,8 @@ impl Sources {
             .find_map(|(file, text)| locate_in(file, text, first_part))
     }
 
-    /// Returns the location of the first of `items` in `file`. The items need not be adjacent in the file.
+    /// Returns the location in `file` of the first Rust item in `items`. The items are separated by blank lines, and
+    /// need not be adjacent in the file.
     pub fn find_items(&self, file: &Path, items: &str) -> Option<Location> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
         locate_in(file, text, items.split("\n\n").next()?)
@@ -56,11 +57,11 @@ impl Sources {
 }
 
 fn locate_in(file: &Path, text: &str, code: &str) -> Option<Location> {
-    let wanted: Vec<&str> = code.trim().lines().map(str::trim).collect();
+    let excerpt_lines: Vec<&str> = code.trim().lines().map(str::trim).collect();
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
     let line_index = lines
-        .windows(wanted.len().max(1))
-        .position(|found| found == wanted)?;
+        .windows(excerpt_lines.len().max(1))
+        .position(|window| window == excerpt_lines)?;
     Some(Location {
         file: file.to_owned(),
         line: line_index + 1,

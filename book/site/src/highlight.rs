@@ -13,36 +13,36 @@ type Token = (Option<&'static str>, usize);
 
 /// Returns Rust code as HTML.
 pub fn rust(code: &str) -> Markup {
-    highlighted(code, token)
+    highlight(code, next_token)
 }
 
-/// Returns JSON as HTML. Keys stay plain, so that the values stand out.
+/// Returns JSON as HTML. Keys are not highlighted, so that the values stand out.
 pub fn json(code: &str) -> Markup {
-    highlighted(code, |rest| {
-        let (class, length) = token(rest);
+    highlight(code, |rest| {
+        let (class, length) = next_token(rest);
         let is_key = rest[length..].starts_with(':');
         (class.filter(|_| !is_key), length)
     })
 }
 
-fn highlighted(code: &str, token: impl Fn(&str) -> Token) -> Markup {
-    let mut out = String::new();
+fn highlight(code: &str, next_token: impl Fn(&str) -> Token) -> Markup {
+    let mut output = String::new();
     let mut rest = code;
     while !rest.is_empty() {
-        let (class, length) = token(rest);
+        let (class, length) = next_token(rest);
         let (text, after) = rest.split_at(length);
         let markup = match class {
             Some(class) => html! { span class=(class) { (text) } },
             None => html! { (text) },
         };
-        out += &markup.into_string();
+        output += &markup.into_string();
         rest = after;
     }
-    PreEscaped(out)
+    PreEscaped(output)
 }
 
 /// Returns the first token of `code`.
-fn token(code: &str) -> Token {
+fn next_token(code: &str) -> Token {
     let word_length = |text: &str| {
         text.find(|c: char| !(c.is_alphanumeric() || c == '_'))
             .unwrap_or(text.len())
@@ -57,7 +57,10 @@ fn token(code: &str) -> Token {
             is_escaped = *c == '\\' && !is_escaped;
             is_closing_quote
         });
-        return (Some("text"), end.map_or(code.len(), |(at, _)| at + 1));
+        return (
+            Some("text"),
+            end.map_or(code.len(), |(offset, _)| offset + 1),
+        );
     }
     match word_length(code) {
         0 => (None, code.chars().next().map_or(0, char::len_utf8)),

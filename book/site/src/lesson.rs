@@ -12,22 +12,22 @@ use pulldown_cmark::{
 };
 
 use self::script::Command;
-pub use self::script::Script;
+pub use self::script::LessonSpec;
 use crate::excerpt::Location;
 use crate::highlight;
 
 /// Resolves the links and code excerpts of the file that is being rendered.
 pub trait Resolver {
     /// Returns the site URL for a relative link.
-    fn link(&mut self, link: &str) -> String;
+    fn resolve_link(&mut self, link: &str) -> String;
 
-    /// Returns the source location of `code` and the URL of that source file's page. `file` is the path in the code
-    /// block's info string.
-    fn locate(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)>;
+    /// Returns the source location of `current_code_block` and the URL of the page for that source file. `file` is the
+    /// path in the code block's info string.
+    fn locate_excerpt(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)>;
 }
 
 /// A rendered file.
-pub struct Rendered {
+pub struct RenderedMarkdown {
     /// The rendered HTML.
     pub html: String,
     /// The text of the first heading.
@@ -35,74 +35,83 @@ pub struct Rendered {
     /// The text of the first paragraph.
     pub intro: String,
     /// The path of the first image, as written in the Markdown.
-    pub picture: Option<String>,
+    pub first_image: Option<String>,
 }
 
 /// Renders Markdown.
-pub fn render(text: &str, resolver: &mut dyn Resolver) -> Rendered {
-    Writer::read(text, Commands::Text, resolver).finish()
+pub fn render(text: &str, resolver: &mut dyn Resolver) -> RenderedMarkdown {
+    Writer::parse(text, CommandStyle::Text, resolver).finish()
 }
 
 /// Renders a lesson, with a button for each step's heading and for each command that replays a scenario.
 ///
-/// Fails if the text and the script disagree about a heading, a run or a step.
-pub fn render_lesson(text: &str, script: &Script, resolver: &mut dyn Resolver) -> Result<Rendered> {
-    let mut writer = Writer::read(text, Commands::Buttons(script), resolver);
+/// Fails if the text does not match `spec`, the lesson's `lesson.toml`, in a heading, a run name or a step name.
+pub fn render_lesson(
+    text: &str,
+    spec: &LessonSpec,
+    resolver: &mut dyn Resolver,
+) -> Result<RenderedMarkdown> {
+    let mut writer = Writer::parse(text, CommandStyle::Buttons(spec), resolver);
     if let Some(error) = writer.error.take() {
         return Err(error);
     }
-    script.check_headings(&writer.headings)?;
+    spec.check_headings(&writer.headings)?;
     Ok(writer.finish())
 }
 
-/// Renders part of a lesson for another page in the lesson's directory. Commands become links to the lesson.
-pub fn render_hint(text: &str, script: &Script, resolver: &mut dyn Resolver) -> String {
-    Writer::read(text, Commands::Links(script), resolver)
+/// Renders part of a lesson as a hint on the editor page, which is in the same directory as the lesson. Commands become
+/// links to the lesson.
+pub fn render_hint(text: &str, spec: &LessonSpec, resolver: &mut dyn Resolver) -> String {
+    Writer::parse(text, CommandStyle::Links(spec), resolver)
         .finish()
         .html
 }
 
 /// How to render the commands that replay a scenario.
 #[derive(Clone, Copy)]
-enum Commands<'a> {
+enum CommandStyle<'a> {
     Text,
-    Buttons(&'a Script),
-    Links(&'a Script),
+    Buttons(&'a LessonSpec),
+    Links(&'a LessonSpec),
 }
 
 struct Writer<'a, 't> {
     resolver: &'a mut dyn Resolver,
-    commands: Commands<'a>,
-    /// The first command that the script could not resolve.
+    command_style: CommandStyle<'a>,
+    /// The error for the first command that does not match `lesson.toml`.
     error: Option<anyhow::Error>,
     headings: Vec<String>,
     /// The first paragraph after the title.
     intro: Option<String>,
-    picture: Option<String>,
+    first_image: Option<String>,
     events: Vec<Event<'t>>,
     /// The text of the current paragraph or heading, without markup.
-    plain: String,
+    plain_text: String,
     /// How many times each heading ID has been used.
-    ids: BTreeMap<String, usize>,
+    heading_id_counts: BTreeMap<String, usize>,
     /// The info string and the text of the current code block.
-    code: Option<(String, String)>,
+    current_code_block: Option<(String, String)>,
 }
 
 impl<'a, 't> Writer<'a, 't> {
-    fn read(text: &'t str, commands: Commands<'a>, resolver: &'a mut dyn Resolver) -> Self {
+    fn parse(
+        text: &'t str,
+        command_style: CommandStyle<'a>,
+        resolver: &'a mut dyn Resolver,
+    ) -> Self {
         let options =
             Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_FOOTNOTES;
         let mut writer = Writer {
             resolver,
-            commands,
+            command_style,
             error: None,
             headings: Vec::new(),
             intro: None,
-            picture: None,
+            first_image: None,
             events: Vec::new(),
-            plain: String::new(),
-            ids: BTreeMap::new(),
-            code: None,
+            plain_text: String::new(),
+            heading_id_counts: BTreeMap::new(),
+            current_code_block: None,
         };
         for event in Parser::new_ext(text, options) {
             writer.handle_event(event);
@@ -110,21 +119,21 @@ impl<'a, 't> Writer<'a, 't> {
         writer
     }
 
-    fn finish(self) -> Rendered {
+    fn finish(self) -> RenderedMarkdown {
         let mut html = String::new();
         push_html(&mut html, self.events.into_iter());
-        Rendered {
+        RenderedMarkdown {
             html,
             title: self.headings.into_iter().next().unwrap_or_default(),
             intro: self.intro.unwrap_or_default(),
-            picture: self.picture,
+            first_image: self.first_image,
         }
     }
 
     fn handle_event(&mut self, event: Event<'t>) {
         match event {
-            Event::Text(text) if self.code.is_some() => {
-                if let Some((_, code)) = &mut self.code {
+            Event::Text(text) if self.current_code_block.is_some() => {
+                if let Some((_, code)) = &mut self.current_code_block {
                     code.push_str(&text);
                 }
             }
@@ -133,31 +142,31 @@ impl<'a, 't> Writer<'a, 't> {
                     CodeBlockKind::Fenced(language) => language.to_string(),
                     CodeBlockKind::Indented => String::new(),
                 };
-                self.code = Some((language, String::new()));
+                self.current_code_block = Some((language, String::new()));
             }
             Event::End(TagEnd::CodeBlock) => {
-                let (language, code) = self.code.take().unwrap_or_default();
-                let block = self.code_block(&language, &code);
-                self.html(block);
+                let (language, code) = self.current_code_block.take().unwrap_or_default();
+                let block = self.render_code_block(&language, &code);
+                self.push_raw_html(block);
             }
             Event::Start(Tag::Heading { .. } | Tag::Paragraph | Tag::Item) => {
-                self.plain.clear();
+                self.plain_text.clear();
                 self.events.push(event);
             }
             Event::End(TagEnd::Heading(level)) => self.end_heading(level),
             Event::End(TagEnd::Paragraph) => {
                 if !self.headings.is_empty() {
-                    self.intro.get_or_insert_with(|| self.plain.clone());
+                    self.intro.get_or_insert_with(|| self.plain_text.clone());
                 }
                 self.events.push(event);
             }
             Event::Start(Tag::Table(_)) => {
-                self.html("<div class=\"scroll\">".to_owned());
+                self.push_raw_html("<div class=\"scroll\">".to_owned());
                 self.events.push(event);
             }
             Event::End(TagEnd::Table) => {
                 self.events.push(event);
-                self.html("</div>".to_owned());
+                self.push_raw_html("</div>".to_owned());
             }
             Event::Start(Tag::Link {
                 link_type,
@@ -165,7 +174,7 @@ impl<'a, 't> Writer<'a, 't> {
                 title,
                 id,
             }) => {
-                let dest_url = self.resolver.link(&dest_url).into();
+                let dest_url = self.resolver.resolve_link(&dest_url).into();
                 self.events.push(Event::Start(Tag::Link {
                     link_type,
                     dest_url,
@@ -179,8 +188,8 @@ impl<'a, 't> Writer<'a, 't> {
                 title,
                 id,
             }) => {
-                self.picture.get_or_insert_with(|| dest_url.to_string());
-                let dest_url = self.resolver.link(&dest_url).into();
+                self.first_image.get_or_insert_with(|| dest_url.to_string());
+                let dest_url = self.resolver.resolve_link(&dest_url).into();
                 self.events.push(Event::Start(Tag::Image {
                     link_type,
                     dest_url,
@@ -188,27 +197,27 @@ impl<'a, 't> Writer<'a, 't> {
                     id,
                 }));
             }
-            Event::Code(code) => self.inline_code(code),
+            Event::Code(code) => self.push_inline_code(code),
             Event::Text(ref text) => {
-                self.plain.push_str(text);
+                self.plain_text.push_str(text);
                 self.events.push(event);
             }
             Event::SoftBreak => {
-                self.plain.push(' ');
+                self.plain_text.push(' ');
                 self.events.push(event);
             }
             event => self.events.push(event),
         }
     }
 
-    fn html(&mut self, text: String) {
+    fn push_raw_html(&mut self, text: String) {
         self.events.push(Event::Html(CowStr::from(text)));
     }
 
     /// Gives the heading the same ID as GitHub does, so that existing links work.
     fn end_heading(&mut self, level: HeadingLevel) {
-        let slug = slug(&self.plain);
-        let count = self.ids.entry(slug.clone()).or_default();
+        let slug = slug(&self.plain_text);
+        let count = self.heading_id_counts.entry(slug.clone()).or_default();
         let slug = if *count == 0 {
             slug
         } else {
@@ -226,36 +235,37 @@ impl<'a, 't> Writer<'a, 't> {
                 attrs,
             });
         }
-        if let Commands::Buttons(script) = self.commands
-            && let Some(button) = script.heading_button(&self.plain)
+        if let CommandStyle::Buttons(spec) = self.command_style
+            && let Some(button) = spec.heading_button(&self.plain_text)
         {
-            self.html(html! { " " (button) }.into_string());
+            self.push_raw_html(html! { " " (button) }.into_string());
         }
-        self.headings.push(self.plain.clone());
+        self.headings.push(self.plain_text.clone());
         self.events.push(Event::End(TagEnd::Heading(level)));
     }
 
     /// Writes inline code, or a button or a link if the code is a command that replays a scenario.
-    fn inline_code(&mut self, code: CowStr<'t>) {
-        let before = self.plain.trim_end();
-        let starts_sentence = before.is_empty() || before.ends_with(['.', '?', '!']);
-        self.plain.push_str(&code);
-        match self.command(&code, starts_sentence) {
-            Some(markup) => self.html(markup.into_string()),
+    fn push_inline_code(&mut self, code: CowStr<'t>) {
+        let preceding_text = self.plain_text.trim_end();
+        let starts_sentence =
+            preceding_text.is_empty() || preceding_text.ends_with(['.', '?', '!']);
+        self.plain_text.push_str(&code);
+        match self.render_command(&code, starts_sentence) {
+            Some(markup) => self.push_raw_html(markup.into_string()),
             None => self.events.push(Event::Code(code)),
         }
     }
 
-    /// Returns the button or link for a command that replays a scenario. Records an error if the script cannot resolve
-    /// the command.
-    fn command(&mut self, code: &str, starts_sentence: bool) -> Option<Markup> {
-        let markup = match self.commands {
-            Commands::Text => Ok(None),
-            Commands::Buttons(script) => script
-                .command(code, starts_sentence)
+    /// Returns the button or link for a command that replays a scenario. Records an error if the command does not match
+    /// `lesson.toml`.
+    fn render_command(&mut self, code: &str, starts_sentence: bool) -> Option<Markup> {
+        let markup = match self.command_style {
+            CommandStyle::Text => Ok(None),
+            CommandStyle::Buttons(spec) => spec
+                .parse_command(code, starts_sentence)
                 .map(|command| command.map(Command::button)),
-            Commands::Links(script) => script
-                .command(code, starts_sentence)
+            CommandStyle::Links(spec) => spec
+                .parse_command(code, starts_sentence)
                 .map(|command| command.map(Command::link)),
         };
         markup
@@ -267,35 +277,35 @@ impl<'a, 't> Writer<'a, 't> {
     }
 
     /// Renders a fenced block. The info string is a language, optionally followed by a source file and item names.
-    fn code_block(&mut self, info: &str, code: &str) -> String {
+    fn render_code_block(&mut self, info: &str, code: &str) -> String {
         let mut words = info.split_whitespace();
         let markup = match words.next() {
-            Some("rust") => self.rust_block(words.next(), code),
-            Some("json") => html! { pre { code { (rows(code, highlight::json)) } } },
-            Some("console") => self.output_block(code),
+            Some("rust") => self.render_rust_block(words.next(), code),
+            Some("json") => html! { pre { code { (render_rows(code, highlight::json)) } } },
+            Some("console") => self.render_output_block(code),
             _ => html! { pre { code { (code) } } },
         };
         markup.into_string()
     }
 
-    fn rust_block(&mut self, file: Option<&str>, code: &str) -> Markup {
+    fn render_rust_block(&mut self, file: Option<&str>, code: &str) -> Markup {
         html! {
             figure.code {
-                pre { code { (rows(code, highlight::rust)) } }
-                @if let Some((location, address)) = self.resolver.locate(file, code) {
-                    figcaption { a href={ (address) "#L" (location.line) } { (location.file.display()) ", line " (location.line) } }
+                pre { code { (render_rows(code, highlight::rust)) } }
+                @if let Some((location, url)) = self.resolver.locate_excerpt(file, code) {
+                    figcaption { a href={ (url) "#L" (location.line) } { (location.file.display()) ", line " (location.line) } }
                 }
             }
         }
     }
 
     /// Renders a command and its output, followed by a button if the command replays a scenario.
-    fn output_block(&mut self, code: &str) -> Markup {
+    fn render_output_block(&mut self, code: &str) -> Markup {
         let prompt = code.lines().next().unwrap_or_default();
-        let command = self.command(prompt.trim_start_matches("$ "), true);
+        let command = self.render_command(prompt.trim_start_matches("$ "), true);
         html! {
             figure.code {
-                pre.output { samp { (rows(code, |line| html! { (line) })) } }
+                pre.output { samp { (render_rows(code, |line| html! { (line) })) } }
                 @if let Some(command) = command { figcaption { (command) } }
             }
         }
@@ -303,7 +313,7 @@ impl<'a, 't> Writer<'a, 't> {
 }
 
 /// Renders each line as a row with a hanging indent, because long lines of code wrap in the narrow text column.
-fn rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
+fn render_rows(code: &str, render: impl Fn(&str) -> Markup) -> Markup {
     html! {
         @for line in code.split_inclusive('\n') {
             @let indentation = line.len() - line.trim_start_matches(' ').len();
@@ -330,22 +340,22 @@ mod tests {
     struct StubResolver;
 
     impl Resolver for StubResolver {
-        fn link(&mut self, link: &str) -> String {
+        fn resolve_link(&mut self, link: &str) -> String {
             format!("to/{link}")
         }
 
-        fn locate(&mut self, _: Option<&str>, _: &str) -> Option<(Location, String)> {
+        fn locate_excerpt(&mut self, _: Option<&str>, _: &str) -> Option<(Location, String)> {
             None
         }
     }
 
-    const SCRIPT: &str = "
+    const LESSON_TOML: &str = "
         step = [{ name = 'flood', heading = '1. Flood', run = 'flood' }, { name = 'retry', run = 'flood' }]
         run = [{ step = 'flood', expect = 'invalid', fixed-by = 'retry' }]";
 
-    fn lesson(text: &str, script: &str) -> Result<String> {
-        let script = Script::parse("broadcast", script)?;
-        Ok(render_lesson(text, &script, &mut StubResolver)?.html)
+    fn render_test_lesson(text: &str, lesson_toml: &str) -> Result<String> {
+        let spec = LessonSpec::parse("broadcast", lesson_toml)?;
+        Ok(render_lesson(text, &spec, &mut StubResolver)?.html)
     }
 
     #[test]
@@ -363,7 +373,7 @@ mod tests {
     #[test]
     fn headings_and_commands_become_buttons() {
         let text = "## 1. Flood\n\nIt fails. `make lesson-broadcast RUN=flood STEP=retry` passes.";
-        let html = lesson(text, SCRIPT).unwrap();
+        let html = render_test_lesson(text, LESSON_TOML).unwrap();
         for part in [
             r#"data-step="flood" data-expect="invalid""#,
             r#"data-step="retry" data-expect="valid""#,
@@ -374,10 +384,10 @@ mod tests {
     }
 
     #[test]
-    fn code_is_highlighted_and_output_has_its_button() {
+    fn code_is_highlighted_and_console_block_gets_a_button() {
         let text = "## 1. Flood\n```rust src/a.rs f\nfn f() {}\n```\n```json\n{\"a\": \"b\"}\n```\n\
                     ```console\n$ make lesson-broadcast RUN=flood\nVerdict: invalid\n```";
-        let html = lesson(text, SCRIPT).unwrap();
+        let html = render_test_lesson(text, LESSON_TOML).unwrap();
         for part in [
             r#"<span class="keyword">fn</span> f"#,
             r#"{&quot;a&quot;: <span class="text">&quot;b&quot;</span>}"#,
@@ -389,7 +399,9 @@ mod tests {
 
     #[test]
     fn unknown_heading_run_or_step_is_an_error() {
-        let error = |text: &str, script: &str| format!("{:#}", lesson(text, script).unwrap_err());
+        let error_message = |text: &str, lesson_toml: &str| {
+            format!("{:#}", render_test_lesson(text, lesson_toml).unwrap_err())
+        };
         for (text, expected) in [
             ("## 1. Flooding", "\"1. Flood\", which occurs 0 times"),
             ("`make lesson-broadcast RUN=star`", "no [[run]] named star"),
@@ -402,9 +414,12 @@ mod tests {
                 "expected `make lesson-broadcast RUN=name`",
             ),
         ] {
-            assert!(error(text, SCRIPT).contains(expected), "{text}");
+            assert!(
+                error_message(text, LESSON_TOML).contains(expected),
+                "{text}"
+            );
         }
-        let misspelled = SCRIPT.replace("fixed-by = 'retry'", "fixed-by = 'retyr'");
-        assert!(error("## 1. Flood", &misspelled).contains("no [[step]] named retyr"));
+        let misspelled = LESSON_TOML.replace("fixed-by = 'retry'", "fixed-by = 'retyr'");
+        assert!(error_message("## 1. Flood", &misspelled).contains("no [[step]] named retyr"));
     }
 }

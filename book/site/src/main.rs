@@ -3,10 +3,10 @@
 //! The lessons are the READMEs in `challenges/`. The site has a page for each lesson and for every repository file that
 //! a page links to, so all links work offline.
 //!
-//! - `site.rs` follows the links from file to file;
-//! - `lesson.rs` renders a README, `excerpt.rs` finds its code in the sources, `highlight.rs` highlights it;
+//! - `site.rs` follows links and generates a page for each linked file;
+//! - `lesson.rs` renders a README, `excerpt.rs` locates its code excerpts, and `highlight.rs` highlights code;
 //! - `claims.rs` checks the lessons' steps and verdicts against the simulator;
-//! - `own.rs` builds the pages on which readers write a node;
+//! - `own.rs` builds the pages on which readers write their own node;
 //! - `page.rs` has the shared page layout;
 //! - `assets.rs` writes the shared assets, and runs `bundle.mjs` to bundle the scripts;
 //! - `serve.rs` serves the site.
@@ -62,10 +62,11 @@ fn main() -> Result<()> {
         url: arguments.url.as_ref(),
         is_draft: arguments.draft,
     };
-    let pages = site::build(&arguments.repository, &options)?;
-    eprintln!("{pages} pages in {}", arguments.out.display());
-    match arguments.serve {
-        true => serve::serve(&arguments.out, arguments.port),
-        false => Ok(()),
+    let page_count = site::build(&arguments.repository, &options)?;
+    eprintln!("{page_count} pages in {}", arguments.out.display());
+    if arguments.serve {
+        serve::serve(&arguments.out, arguments.port)
+    } else {
+        Ok(())
     }
 }

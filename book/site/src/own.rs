@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 
 /// The challenges and the paths of their protocol descriptions, in Gossip Glomers order.
-pub const TASKS: [(&str, &str); 6] = [
+pub const CHALLENGES: [(&str, &str); 6] = [
     (
         "echo",
         "maelstrom/bench/src/running/workload/echo/protocol.md",
@@ -38,13 +38,13 @@ pub const TASKS: [(&str, &str); 6] = [
 ];
 
 /// The path of the reference for the JavaScript node API.
-pub const API: &str = "book/own/api.md";
+pub const API_REFERENCE_PATH: &str = "book/own/api.md";
 
 /// The directory with the task text of each official challenge, such as `3c.md`.
-pub const TASK_TEXTS: &str = "book/own/tasks";
+pub const TASK_TEXT_DIR: &str = "book/own/tasks";
 
 /// The code that the editor initially contains.
-pub const START: &str = "\
+pub const STARTER_CODE: &str = "\
 // Every node runs this code.
 // `handle` returns the reply to a request.
 async function handle(request, cx) {
@@ -55,7 +55,7 @@ async function handle(request, cx) {
 }
 ";
 
-/// An official test, as the page runs it.
+/// The test of an official Gossip Glomers challenge, in the form that the web page needs to run it.
 #[derive(Debug, PartialEq, Serialize)]
 pub struct Test {
     /// The number of the challenge, such as `3d`.
@@ -75,25 +75,26 @@ struct Suites {
 struct Suite {
     challenge: Option<String>,
     options: String,
+    /// The performance targets of Fly.io's challenge.
     #[serde(default)]
     fly: BTreeMap<String, f64>,
 }
 
 /// Returns the official tests of a workload.
-pub fn tests(repository: &Path, workload: &str) -> Result<Vec<Test>> {
+pub fn official_tests(repository: &Path, workload: &str) -> Result<Vec<Test>> {
     let text = fs::read_to_string(repository.join("maelstrom/suites.toml"))?;
     let suites: Suites = toml::from_str(&text).context("suites.toml")?;
     let prefix = format!("-w {workload} ");
-    let matching = suites
+    let matching_suites = suites
         .suite
         .into_iter()
         .filter(|suite| suite.options.starts_with(&prefix));
-    let tests = matching.filter_map(|suite| {
+    let tests = matching_suites.filter_map(|suite| {
         let name = suite.challenge?;
-        let question = question(&suite.options).with_context(|| format!("challenge {name}"));
-        Some(question.map(|question| Test {
+        let fields = request_fields(&suite.options).with_context(|| format!("challenge {name}"));
+        Some(fields.map(|fields| Test {
             name,
-            question,
+            question: fields,
             targets: suite.fly,
         }))
     });
@@ -101,26 +102,26 @@ pub fn tests(repository: &Path, workload: &str) -> Result<Vec<Test>> {
 }
 
 /// Converts `eddy test` options to the equivalent fields of a simulator request.
-fn question(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> {
+fn request_fields(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> {
     let words: Vec<&str> = options.split_whitespace().collect();
     // These are the defaults of both `eddy test` and Maelstrom.
-    let mut question = BTreeMap::from([("latency_ms", 0.into()), ("rate", 5.into())]);
-    let (mut workload_options, mut clients) = (BTreeMap::new(), None);
+    let mut fields = BTreeMap::from([("latency_ms", 0.into()), ("rate", 5.into())]);
+    let (mut workload_options, mut concurrency) = (BTreeMap::new(), None);
     for pair in words.chunks(2) {
         let &[name, value] = pair else {
             bail!("the option {} has no value", pair[0]);
         };
-        let number = || value.parse::<u64>().with_context(|| pair.join(" "));
+        let parse_number = || value.parse::<u64>().with_context(|| pair.join(" "));
         match name {
             "-w" => None,
-            "--node-count" => question.insert("nodes", number()?.into()),
-            "--time-limit" => question.insert("seconds", number()?.into()),
-            "--rate" => question.insert("rate", number()?.into()),
-            "--latency" => question.insert("latency_ms", number()?.into()),
-            "--availability" => question.insert("availability", value.into()),
-            "--nemesis" => question.insert("faults", value.split(',').collect()),
+            "--node-count" => fields.insert("nodes", parse_number()?.into()),
+            "--time-limit" => fields.insert("seconds", parse_number()?.into()),
+            "--rate" => fields.insert("rate", parse_number()?.into()),
+            "--latency" => fields.insert("latency_ms", parse_number()?.into()),
+            "--availability" => fields.insert("availability", value.into()),
+            "--nemesis" => fields.insert("faults", value.split(',').collect()),
             "--concurrency" => {
-                clients = Some(value);
+                concurrency = Some(value);
                 None
             }
             _ => workload_options
@@ -128,23 +129,23 @@ fn question(options: &str) -> Result<BTreeMap<&'static str, serde_json::Value>> 
                 .and(None),
         };
     }
-    if let Some(clients) = clients {
-        let nodes = question.get("nodes").and_then(serde_json::Value::as_u64);
-        let count = match clients.strip_suffix('n') {
+    if let Some(concurrency) = concurrency {
+        let nodes = fields.get("nodes").and_then(serde_json::Value::as_u64);
+        let count = match concurrency.strip_suffix('n') {
             Some(per_node) => per_node.parse::<u64>()? * nodes.unwrap_or(1),
-            None => clients.parse()?,
+            None => concurrency.parse()?,
         };
-        question.insert("concurrency", count.into());
+        fields.insert("concurrency", count.into());
     }
     if !workload_options.is_empty() {
-        question.insert("options", serde_json::to_value(workload_options)?);
+        fields.insert("options", serde_json::to_value(workload_options)?);
     }
-    Ok(question)
+    Ok(fields)
 }
 
 /// Returns two sections of a protocol description: the task and the checker's requirements. The sections about the
 /// command line are omitted.
-pub fn task(repository: &Path, protocol: &str) -> Result<[String; 2]> {
+pub fn read_protocol(repository: &Path, protocol: &str) -> Result<[String; 2]> {
     let text =
         fs::read_to_string(repository.join(protocol)).with_context(|| protocol.to_owned())?;
     let mut sections = text.split("\n## ");
@@ -157,14 +158,14 @@ pub fn task(repository: &Path, protocol: &str) -> Result<[String; 2]> {
 }
 
 /// Returns a hint for each step of a lesson: the step's name and its text up to the first code block.
-pub fn hints(lesson: &str) -> Vec<(String, String)> {
+pub fn extract_hints(lesson: &str) -> Vec<(String, String)> {
     let sections = lesson.split("\n## ").skip(1);
     let steps = sections.filter_map(|section| {
         let (heading, text) = section.split_once('\n')?;
         let (number, name) = heading.split_once(". ")?;
         number.parse::<u32>().ok()?;
         let text = text.split("\n```").next().unwrap_or_default();
-        // The Rust code block is omitted, so the text must not end with a colon.
+        // The hint omits the code block, so replace the colon that introduces the block with a period.
         let text = match text.trim().strip_suffix(':') {
             Some(sentence) => format!("{sentence}."),
             None => text.trim().to_owned(),
@@ -174,28 +175,28 @@ pub fn hints(lesson: &str) -> Vec<(String, String)> {
     steps.collect()
 }
 
-/// The rendered texts of a page.
+/// The rendered text sections of an editor page.
 pub struct Texts<'a> {
-    /// The task of each official challenge, by its number.
+    /// The task text of each official challenge, with the challenge's number.
     pub tasks: Vec<(&'a str, Markup)>,
     /// The requests and replies of the workload.
     pub protocol: Markup,
-    /// What the checker requires.
+    /// The properties that the checker verifies.
     pub requirements: Markup,
-    /// The reference of the JavaScript API.
+    /// The JavaScript API reference.
     pub api: Markup,
     /// The hints, each with its title.
     pub hints: Vec<(&'a String, Markup)>,
 }
 
 /// Returns the content that appears next to the cluster view. `next` is the URL of the next workload's page.
-pub fn content(texts: &Texts, next: Option<&str>) -> Markup {
+pub fn render_content(texts: &Texts, next: Option<&str>) -> Markup {
     html! {
         div #parts role="group" aria-label="Parts of the challenge" data-next=[next] {
             @for (name, _) in &texts.tasks { button id={ "part-" (name) } { (name) } }
         }
-        @for (at, (name, task)) in texts.tasks.iter().enumerate() {
-            section.task id={ "task-" (name) } hidden[at > 0] { (task) }
+        @for (index, (name, task)) in texts.tasks.iter().enumerate() {
+            section.task id={ "task-" (name) } hidden[index > 0] { (task) }
         }
         details #protocol open { summary { "Requests and replies" } (texts.protocol) }
         div #coding {

@@ -7,10 +7,10 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde_json::Value as Json;
 
 /// The HTML skeleton of the cluster view, which the scripts populate.
-const STAGE: &str = include_str!("../assets/stage.html");
+const CLUSTER_VIEW_HTML: &str = include_str!("../assets/stage.html");
 
-/// The image of link previews, in the root of the site. `preview.mjs` draws it.
-pub const PREVIEW: &str = "preview.png";
+/// The file name of the link preview image, in the root of the site. The script `preview.mjs` generates the image.
+pub const PREVIEW_IMAGE: &str = "preview.png";
 
 /// The absolute URL of the site's root, with a trailing slash.
 #[derive(Clone)]
@@ -40,27 +40,31 @@ pub struct Page<'a> {
     pub root: &'a str,
     /// The page-specific links in the navigation bar.
     pub nav: Markup,
-    /// The content.
+    /// The main content of the page.
     pub content: Markup,
     /// The data for the page's scripts: the challenge and the runs that the text cites.
-    pub cluster: Option<Json>,
+    pub page_data: Option<Json>,
 }
 
 impl Page<'_> {
-    /// Returns the HTML of the page. `address` is the page's path within the site.
+    /// Returns the HTML of the page. `page_path` is the page's path within the site.
     ///
-    /// Without the site's `url`, the preview image has a relative URL, which most crawlers ignore.
-    pub fn render(self, address: &Path, url: Option<&SiteUrl>) -> String {
+    /// If `url` is `None`, the preview image has a relative URL, which most crawlers ignore.
+    pub fn render(self, page_path: &Path, url: Option<&SiteUrl>) -> String {
         let Page {
             title,
             description,
             root,
             nav,
             content,
-            cluster,
+            page_data,
         } = self;
-        let class = if cluster.is_some() { "lesson" } else { "text" };
-        let has_editor = cluster
+        let class = if page_data.is_some() {
+            "lesson"
+        } else {
+            "text"
+        };
+        let has_editor = page_data
             .as_ref()
             .is_some_and(|page_data| page_data.get("tests").is_some());
         html! {
@@ -77,9 +81,9 @@ impl Page<'_> {
                     meta property="og:title" content=(title);
                     meta property="og:description" content=(description);
                     @if let Some(SiteUrl(url)) = url {
-                        meta property="og:url" content={ (url) (address.display()) };
+                        meta property="og:url" content={ (url) (page_path.display()) };
                     }
-                    meta property="og:image" content={ (url.map_or(root, |SiteUrl(url)| url)) (PREVIEW) };
+                    meta property="og:image" content={ (url.map_or(root, |SiteUrl(url)| url)) (PREVIEW_IMAGE) };
                     meta property="og:image:width" content="1200";
                     meta property="og:image:height" content="630";
                     meta property="og:image:alt" content="Five nodes on two sides of a network partition, which drops their messages";
@@ -89,7 +93,7 @@ impl Page<'_> {
                     @if has_editor {
                         link rel="stylesheet" href={ (root) "own.css" };
                         script src={ (root) "own.js" } defer {}
-                    } @else if cluster.is_some() {
+                    } @else if page_data.is_some() {
                         script src={ (root) "book.js" } defer {}
                     }
                 }
@@ -100,9 +104,9 @@ impl Page<'_> {
                     }
                     main {
                         article { (content) }
-                        @if let Some(cluster) = cluster {
-                            (PreEscaped(STAGE))
-                            script #about type="application/json" { (PreEscaped(cluster.to_string().replace('<', "\\u003c"))) }
+                        @if let Some(page_data) = page_data {
+                            (PreEscaped(CLUSTER_VIEW_HTML))
+                            script #about type="application/json" { (PreEscaped(page_data.to_string().replace('<', "\\u003c"))) }
                         }
                     }
                 }
@@ -116,23 +120,23 @@ impl Page<'_> {
 mod tests {
     use super::*;
 
-    fn lesson(url: Option<&str>) -> String {
+    fn render_lesson_page(url: Option<&str>) -> String {
         let page = Page {
             title: "Echo",
             description: "",
             root: "../../",
             nav: html! {},
             content: html! {},
-            cluster: None,
+            page_data: None,
         };
         let url = url.map(|url| url.parse().unwrap());
         page.render(Path::new("challenges/echo/index.html"), url.as_ref())
     }
 
     #[test]
-    fn link_preview_is_absolute_if_the_site_has_an_address() {
+    fn preview_urls_are_absolute_if_site_url_is_set() {
         for url in ["https://example.org/book", "https://example.org/book/"] {
-            let html = lesson(Some(url));
+            let html = render_lesson_page(Some(url));
             for tag in [
                 r#""og:image" content="https://example.org/book/preview.png""#,
                 r#""og:url" content="https://example.org/book/challenges/echo/index.html""#,
@@ -140,11 +144,11 @@ mod tests {
                 assert!(html.contains(tag), "{html}");
             }
         }
-        assert!(lesson(None).contains(r#""og:image" content="../../preview.png""#));
+        assert!(render_lesson_page(None).contains(r#""og:image" content="../../preview.png""#));
     }
 
     #[test]
-    fn site_address_must_be_absolute() {
+    fn site_url_must_be_absolute() {
         for url in ["", "example.org", "https://", "https://example.org/?a=1"] {
             assert!(url.parse::<SiteUrl>().is_err(), "{url}");
         }

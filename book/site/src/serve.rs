@@ -58,7 +58,7 @@ fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
         .next()
         .filter(|method| *method == "GET")
         .and(words.next());
-    let Some(path) = url.and_then(|url| path(root, url)) else {
+    let Some(path) = url.and_then(|url| resolve_url(root, url)) else {
         let text = "there is no such page\n";
         return write!(
             stream,
@@ -82,7 +82,7 @@ fn respond(root: &Path, mut stream: TcpStream) -> std::io::Result<()> {
 }
 
 /// Returns the file for a URL, or `None` if the file is missing or outside `root`.
-fn path(root: &Path, url: &str) -> Option<PathBuf> {
+fn resolve_url(root: &Path, url: &str) -> Option<PathBuf> {
     let url = url.split(['?', '#']).next()?;
     let relative = Path::new(url.trim_start_matches('/'));
     let is_inside = relative
@@ -102,20 +102,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn url_outside_the_site_has_no_file() {
+    fn urls_outside_the_site_are_not_served() {
         let root = tempfile::tempdir().unwrap();
         let site = root.path().join("site");
         std::fs::create_dir_all(site.join("challenges")).unwrap();
         std::fs::write(root.path().join("secret"), "").unwrap();
         std::fs::write(site.join("index.html"), "").unwrap();
-        assert_eq!(path(&site, "/?step=flood"), Some(site.join("index.html")));
+        assert_eq!(
+            resolve_url(&site, "/?step=flood"),
+            Some(site.join("index.html"))
+        );
         for url in [
             "/../secret",
             "//etc/passwd/../x",
             "/challenges",
             "/missing.html",
         ] {
-            assert_eq!(path(&site, url), None, "{url}");
+            assert_eq!(resolve_url(&site, url), None, "{url}");
         }
     }
 }

@@ -10,16 +10,16 @@ use anyhow::{Context, Result, ensure};
 use maud::{Markup, PreEscaped, html};
 use serde_json::json;
 
-use self::course::{BASICS, Card, LESSONS, Links, PITCH};
+use self::course::{BASICS_PATH, Card, LESSONS, Links, TAGLINE};
 use crate::excerpt::{Location, Sources};
-use crate::lesson::{self, Resolver, Script};
+use crate::lesson::{self, LessonSpec, Resolver};
 use crate::page::{Page, SiteUrl};
 use crate::{assets, claims, highlight, own};
 
 /// The extensions of image files, which are copied unchanged.
-const PICTURES: [&str; 4] = ["svg", "png", "jpg", "gif"];
+const IMAGE_EXTENSIONS: [&str; 4] = ["svg", "png", "jpg", "gif"];
 
-/// The build options. The command's `--help` describes each field.
+/// The build options. See `book-site --help` for the meaning of each field.
 pub struct Options<'a> {
     pub module: &'a Path,
     pub out: &'a Path,
@@ -27,7 +27,7 @@ pub struct Options<'a> {
     pub is_draft: bool,
 }
 
-/// Builds the site, and returns the number of its pages.
+/// Builds the site, and returns the number of pages.
 pub fn build(repository: &Path, options: &Options) -> Result<usize> {
     let &Options {
         module,
@@ -36,11 +36,11 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         is_draft,
     } = options;
     let repository = repository.canonicalize().context("the repository")?;
-    let scripts = LESSONS
+    let specs = LESSONS
         .iter()
-        .map(|entry| Script::read(&repository, entry.name))
+        .map(|entry| LessonSpec::read(&repository, entry.name))
         .collect::<Result<Vec<_>>>()?;
-    claims::check(&repository, module, &scripts, !is_draft)?;
+    claims::check(&repository, module, &specs, !is_draft)?;
     clear(out).with_context(|| format!("{}", out.display()))?;
     assets::write(&repository, module, out, is_draft)?;
     let mut site = Site {
@@ -51,21 +51,21 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         pending: Vec::new(),
     };
     // Mark the lessons as seen, so that links between lessons do not queue duplicate pages.
-    let file = |name: &str| Path::new("challenges").join(name).join("README.md");
+    let readme_path = |name: &str| Path::new("challenges").join(name).join("README.md");
     site.seen
-        .extend(LESSONS.iter().map(|entry| file(entry.name)));
+        .extend(LESSONS.iter().map(|entry| readme_path(entry.name)));
     let mut lessons = Vec::new();
     for (lesson_index, entry) in LESSONS.iter().enumerate() {
-        let file = file(entry.name);
+        let lesson_file = readme_path(entry.name);
         lessons.push(
-            site.lesson(lesson_index, &file, &scripts[lesson_index])
-                .with_context(|| format!("{}", file.display()))?,
+            site.write_lesson(lesson_index, &lesson_file, &specs[lesson_index])
+                .with_context(|| format!("{}", lesson_file.display()))?,
         );
     }
-    for (name, protocol) in own::TASKS {
-        site.editor_page(name, protocol)?;
+    for (name, protocol) in own::CHALLENGES {
+        site.write_editor_page(name, protocol)?;
     }
-    site.index(&lessons)?;
+    site.write_index(&lessons)?;
     while let Some(file) = site.pending.pop() {
         site.write_file(&file)
             .with_context(|| format!("{}", file.display()))?;
@@ -103,18 +103,18 @@ struct FileResolver<'a, 'b> {
     site: &'a mut Site<'b>,
     /// The file that contains the text. Links are relative to this file.
     file: &'a Path,
-    /// The path of the page that shows the text, or of that page's source file. Generated URLs are relative to this
-    /// path.
+    /// The page that displays the text, given as its own path or as the path of its source file. Generated URLs are
+    /// relative to this path.
     page: &'a Path,
     sources: Option<Sources>,
 }
 
 impl Resolver for FileResolver<'_, '_> {
-    fn link(&mut self, link: &str) -> String {
-        self.site.link(self.file, self.page, link)
+    fn resolve_link(&mut self, link: &str) -> String {
+        self.site.resolve_link(self.file, self.page, link)
     }
 
-    fn locate(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)> {
+    fn locate_excerpt(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)> {
         let sources = self.sources.as_ref()?;
         let location = match file {
             Some(file) => sources.find_items(Path::new(file), code)?,
@@ -122,14 +122,19 @@ impl Resolver for FileResolver<'_, '_> {
         };
         let folder = self.site.repository.join(self.file.parent()?);
         let file = location.file.strip_prefix(&folder).ok()?.to_owned();
-        let address = self.link(file.to_str()?);
-        Some((Location { file, ..location }, address))
+        let url = self.resolve_link(file.to_str()?);
+        Some((Location { file, ..location }, url))
     }
 }
 
 impl Site<'_> {
-    /// Writes the page of the lesson at this index of [`LESSONS`].
-    fn lesson(&mut self, lesson_index: usize, file: &Path, script: &Script) -> Result<Card> {
+    /// Writes the page for the lesson at `lesson_index` in [`LESSONS`].
+    fn write_lesson(
+        &mut self,
+        lesson_index: usize,
+        file: &Path,
+        spec: &LessonSpec,
+    ) -> Result<Card> {
         let entry = &LESSONS[lesson_index];
         let name = entry.name;
         let folder = self.repository.join("challenges").join(name);
@@ -137,7 +142,7 @@ impl Site<'_> {
         let sources = Some(Sources::read(&folder.join("src"))?);
         let rendered = lesson::render_lesson(
             &text,
-            script,
+            spec,
             &mut FileResolver {
                 site: self,
                 file,
@@ -145,7 +150,7 @@ impl Site<'_> {
                 sources,
             },
         )?;
-        let links = self.links(file);
+        let links = self.common_links(file);
         let link = |lesson_index: Option<usize>, class: &str| {
             html! {
                 @if let Some(next) = lesson_index.and_then(|lesson_index| LESSONS.get(lesson_index)) { a class=(class) href={ "../" (next.name) "/index.html" } { (next.name) } }
@@ -157,7 +162,7 @@ impl Site<'_> {
             root: "../../",
             nav: html! {
                 b { (name) }
-                @if own::TASKS.iter().any(|(task, _)| *task == name) { a href="own.html" { "write your own" } }
+                @if own::CHALLENGES.iter().any(|(task, _)| *task == name) { a href="own.html" { "write your own" } }
                 a href=(links.glossary) { "glossary" }
                 span.others {
                     @if lesson_index == 0 { a.before href=(links.basics) { "lesson 0" } }
@@ -165,37 +170,40 @@ impl Site<'_> {
                 }
             },
             content: html! { (PreEscaped(&rendered.html)) },
-            cluster: Some(script.about()),
+            page_data: Some(spec.page_data()),
         };
-        self.write(&Path::new("challenges").join(name).join("index.html"), page)?;
+        self.write_page(&Path::new("challenges").join(name).join("index.html"), page)?;
         Ok(Card {
             entry,
-            text: rendered,
-            steps: script.step_count(),
+            lesson: rendered,
+            step_count: spec.step_count(),
         })
     }
 
     /// Writes the page on which readers solve a challenge themselves.
-    fn editor_page(&mut self, name: &str, protocol: &str) -> Result<()> {
+    fn write_editor_page(&mut self, name: &str, protocol: &str) -> Result<()> {
         let repository = self.repository.clone();
         let folder = Path::new("challenges").join(name);
         let page = folder.join("own.html");
-        let task = own::task(&repository, protocol)?;
+        let sections = own::read_protocol(&repository, protocol)?;
         let [protocol, requirements] =
-            task.map(|text| self.prose(&text, Path::new(protocol), &page));
-        let tests = own::tests(&repository, name)?;
+            sections.map(|text| self.render_markdown(&text, Path::new(protocol), &page));
+        let tests = own::official_tests(&repository, name)?;
         let mut tasks = Vec::new();
         for test in &tests {
-            let file = Path::new(own::TASK_TEXTS).join(format!("{}.md", test.name));
+            let file = Path::new(own::TASK_TEXT_DIR).join(format!("{}.md", test.name));
             let text = fs::read_to_string(repository.join(&file))
                 .with_context(|| format!("{}", file.display()))?;
-            tasks.push((test.name.as_str(), self.prose(&text, &file, &page)));
+            tasks.push((
+                test.name.as_str(),
+                self.render_markdown(&text, &file, &page),
+            ));
         }
-        let api = fs::read_to_string(repository.join(own::API))?;
-        let api = self.prose(&api, Path::new(own::API), &page);
+        let api = fs::read_to_string(repository.join(own::API_REFERENCE_PATH))?;
+        let api = self.render_markdown(&api, Path::new(own::API_REFERENCE_PATH), &page);
         let lesson = fs::read_to_string(repository.join(&folder).join("README.md"))?;
-        let hints = own::hints(&lesson);
-        let script = Script::read(&repository, name)?;
+        let hints = own::extract_hints(&lesson);
+        let spec = LessonSpec::read(&repository, name)?;
         let mut resolver = FileResolver {
             site: self,
             file: &folder.join("README.md"),
@@ -207,12 +215,12 @@ impl Site<'_> {
             .map(|(step, text)| {
                 (
                     step,
-                    PreEscaped(lesson::render_hint(text, &script, &mut resolver)),
+                    PreEscaped(lesson::render_hint(text, &spec, &mut resolver)),
                 )
             })
             .collect();
-        let lesson_index = own::TASKS.iter().position(|(task, _)| *task == name);
-        let next = lesson_index.and_then(|lesson_index| own::TASKS.get(lesson_index + 1));
+        let lesson_index = own::CHALLENGES.iter().position(|(task, _)| *task == name);
+        let next = lesson_index.and_then(|lesson_index| own::CHALLENGES.get(lesson_index + 1));
         let next_page = next.map(|(next, _)| format!("../{next}/own.html"));
         let texts = own::Texts {
             tasks,
@@ -232,18 +240,18 @@ impl Site<'_> {
                 a href="index.html" { "the lesson" }
                 span.others { @if let Some((next, _)) = next { a.after href={ "../" (next) "/own.html" } { (next) } } }
             },
-            content: own::content(&texts, next_page.as_deref()),
-            cluster: Some(json!({
+            content: own::render_content(&texts, next_page.as_deref()),
+            page_data: Some(json!({
                 "challenge": name,
                 "tests": tests,
-                "start": own::START,
+                "start": own::STARTER_CODE,
             })),
         };
-        self.write(&page, content)
+        self.write_page(&page, content)
     }
 
     /// Renders text from `file` for display on `page`.
-    fn prose(&mut self, text: &str, file: &Path, page: &Path) -> PreEscaped<String> {
+    fn render_markdown(&mut self, text: &str, file: &Path, page: &Path) -> PreEscaped<String> {
         let mut resolver = FileResolver {
             site: self,
             file,
@@ -254,31 +262,31 @@ impl Site<'_> {
     }
 
     /// Writes the index page, which lists the lessons.
-    fn index(&mut self, lessons: &[Card]) -> Result<()> {
-        let links = self.links(Path::new("index"));
+    fn write_index(&mut self, lessons: &[Card]) -> Result<()> {
+        let links = self.common_links(Path::new("index"));
         let page = Page {
             title: "Glomers: distributed systems that run while you read",
-            description: PITCH,
+            description: TAGLINE,
             root: "",
             nav: html! { a href=(links.glossary) { "glossary" } },
-            content: course::index(lessons, &links),
-            cluster: Some(Script::read(&self.repository, "broadcast")?.about()),
+            content: course::render_index(lessons, &links),
+            page_data: Some(LessonSpec::read(&self.repository, "broadcast")?.page_data()),
         };
-        self.write(Path::new("index.html"), page)
+        self.write_page(Path::new("index.html"), page)
     }
 
-    /// Returns the addresses of the course's general pages, relative to `page`.
-    fn links(&mut self, page: &Path) -> Links {
-        let mut link = |target| self.link(Path::new("index"), page, target);
+    /// Returns the URLs of lesson 0, the glossary and the README, relative to `page`.
+    fn common_links(&mut self, page: &Path) -> Links {
+        let mut link = |target| self.resolve_link(Path::new("index"), page, target);
         Links {
-            basics: link(BASICS),
+            basics: link(BASICS_PATH),
             glossary: link("docs/glossary.md"),
             readme: link("README.md"),
         }
     }
 
     /// Converts a link in `file` to a URL relative to `page`, and queues the target so that its page is written later.
-    fn link(&mut self, file: &Path, page: &Path, link: &str) -> String {
+    fn resolve_link(&mut self, file: &Path, page: &Path, link: &str) -> String {
         if link.contains("://") || link.starts_with('#') || link.starts_with("mailto:") {
             return link.to_owned();
         }
@@ -298,11 +306,14 @@ impl Site<'_> {
             self.pending.push(target.clone());
         }
         let path_to_root = "../".repeat(page.components().count() - 1);
-        format!("{path_to_root}{}{anchor}", self.address(&target).display())
+        format!(
+            "{path_to_root}{}{anchor}",
+            self.site_path(&target).display()
+        )
     }
 
     /// Returns the site path for a file or directory of the repository.
-    fn address(&self, target: &Path) -> PathBuf {
+    fn site_path(&self, target: &Path) -> PathBuf {
         let extension = target
             .extension()
             .and_then(|extension| extension.to_str())
@@ -314,32 +325,32 @@ impl Site<'_> {
             "md" if target == Path::new("README.md") => target.with_extension("html"),
             "md" if target.ends_with("README.md") => target.with_file_name("index.html"),
             "md" => target.with_extension("html"),
-            extension if PICTURES.contains(&extension) => target.to_owned(),
+            extension if IMAGE_EXTENSIONS.contains(&extension) => target.to_owned(),
             _ => PathBuf::from(format!("{}.html", target.display())),
         }
     }
 
-    /// Writes the page of a file or folder.
+    /// Writes the page for a file or directory. An image is copied instead.
     fn write_file(&mut self, file: &Path) -> Result<()> {
-        let (absolute_path, address) = (self.repository.join(file), self.address(file));
-        let root = "../".repeat(address.components().count() - 1);
+        let (absolute_path, site_path) = (self.repository.join(file), self.site_path(file));
+        let root = "../".repeat(site_path.components().count() - 1);
         let extension = file
             .extension()
             .and_then(|extension| extension.to_str())
             .unwrap_or_default();
         let mut title = file.display().to_string();
-        let mut description = PITCH.to_owned();
+        let mut description = TAGLINE.to_owned();
         let content = if absolute_path.is_dir() {
-            self.folder(file)?
-        } else if PICTURES.contains(&extension) {
-            let to = self.out.join(&address);
-            fs::create_dir_all(to.parent().unwrap_or(self.out))?;
-            fs::copy(&absolute_path, to)?;
+            self.render_folder(file)?
+        } else if IMAGE_EXTENSIONS.contains(&extension) {
+            let destination = self.out.join(&site_path);
+            fs::create_dir_all(destination.parent().unwrap_or(self.out))?;
+            fs::copy(&absolute_path, destination)?;
             return Ok(());
         } else {
             let text = String::from_utf8_lossy(&fs::read(&absolute_path)?).into_owned();
             match extension {
-                // Templates contain placeholders, so they are shown as source.
+                // A Markdown file with the `@CRATE@` placeholder is a template, so it is shown as source instead.
                 "md" if !text.contains("@CRATE@") => {
                     let mut resolver = FileResolver {
                         site: self,
@@ -356,26 +367,26 @@ impl Site<'_> {
                     }
                     PreEscaped(rendered.html)
                 }
-                _ => code(file, &text),
+                _ => render_source_file(file, &text),
             }
         };
         let page = Page {
             title: &format!("{title} · Glomers"),
             description: &description,
             root: &root,
-            nav: if file == Path::new(BASICS) {
-                course::basics_nav(&root, &self.links(file))
+            nav: if file == Path::new(BASICS_PATH) {
+                course::basics_nav(&root, &self.common_links(file))
             } else {
                 html! { b { (file.display()) } }
             },
             content,
-            cluster: None,
+            page_data: None,
         };
-        self.write(&address, page)
+        self.write_page(&site_path, page)
     }
 
-    /// Lists the files of a folder.
-    fn folder(&mut self, folder: &Path) -> Result<Markup> {
+    /// Renders a directory listing.
+    fn render_folder(&mut self, folder: &Path) -> Result<Markup> {
         let mut names = Vec::new();
         for entry in fs::read_dir(self.repository.join(folder))? {
             names.push(entry?.file_name().to_string_lossy().into_owned());
@@ -385,30 +396,30 @@ impl Site<'_> {
         let index_page = folder.join("index");
         let links: Vec<_> = names
             .iter()
-            .map(|name| (name, self.link(&index_page, &index_page, name)))
+            .map(|name| (name, self.resolve_link(&index_page, &index_page, name)))
             .collect();
         Ok(html! {
             h1 { (folder.display()) }
-            ul { @for (name, address) in links { li { a href=(address) { (name) } } } }
+            ul { @for (name, url) in links { li { a href=(url) { (name) } } } }
         })
     }
 
-    fn write(&self, address: &Path, page: Page) -> Result<()> {
-        let path = self.out.join(address);
+    fn write_page(&self, site_path: &Path, page: Page) -> Result<()> {
+        let path = self.out.join(site_path);
         fs::create_dir_all(path.parent().unwrap_or(self.out))?;
-        fs::write(&path, page.render(address, self.url))
+        fs::write(&path, page.render(site_path, self.url))
             .with_context(|| format!("{}", path.display()))
     }
 }
 
 /// Renders a source file with line numbers that links can target.
-fn code(file: &Path, text: &str) -> Markup {
+fn render_source_file(file: &Path, text: &str) -> Markup {
     let is_rust = file.extension().is_some_and(|extension| extension == "rs");
     html! {
         h1 { (file.display()) }
         pre.source { code {
-            @for (number, line) in text.lines().enumerate() {
-                span.line id={ "L" (number + 1) } { @if is_rust { (highlight::rust(line)) } @else { (line) } "\n" }
+            @for (line_index, line) in text.lines().enumerate() {
+                span.line id={ "L" (line_index + 1) } { @if is_rust { (highlight::rust(line)) } @else { (line) } "\n" }
             }
         } }
     }
@@ -433,7 +444,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn directory_with_other_files_is_left_alone() {
+    fn clear_refuses_to_delete_unrelated_files() {
         let folder = tempfile::tempdir().unwrap();
         let note = folder.path().join("note.txt");
         fs::write(&note, "").unwrap();

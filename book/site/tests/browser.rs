@@ -1,4 +1,5 @@
-//! Runs the tests in `pages/` against the built site in browsers, and checks the book's scripts and its build.
+//! Runs the tests in `pages/` against the built site in real browsers. Also checks the book's JavaScript and the errors
+//! that the site build reports.
 
 #[path = "../../tests/rig/module.rs"]
 mod module;
@@ -12,7 +13,7 @@ use module::skipped;
 
 const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
 
-fn book() -> PathBuf {
+fn book_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
@@ -23,7 +24,7 @@ fn is_on_path(program: &str) -> bool {
 
 /// Returns whether Node.js and the book's npm packages are installed, and reports a skip if not.
 fn has_packages() -> bool {
-    let is_installed = is_on_path("node") && book().join("node_modules").is_dir();
+    let is_installed = is_on_path("node") && book_dir().join("node_modules").is_dir();
     if !is_installed {
         skipped("the book needs Node.js and `npm ci --prefix book`");
     }
@@ -31,7 +32,7 @@ fn has_packages() -> bool {
 }
 
 fn assert_succeeds(command: &mut Command) {
-    let output = command.current_dir(book()).output().unwrap();
+    let output = command.current_dir(book_dir()).output().unwrap();
     assert!(
         output.status.success(),
         "{command:?} failed:\n{}{}",
@@ -40,7 +41,7 @@ fn assert_succeeds(command: &mut Command) {
     );
 }
 
-fn book_site(repository: &Path, module: &Path, out: &Path) -> Command {
+fn book_site_command(repository: &Path, module: &Path, out: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_book-site"));
     command.arg("--repository").arg(repository);
     command.arg("--module").arg(module).arg("--out").arg(out);
@@ -49,7 +50,7 @@ fn book_site(repository: &Path, module: &Path, out: &Path) -> Command {
 
 #[test]
 #[ignore = "needs npm packages; `make ci` runs it"]
-fn scripts_are_formatted_typed_and_free_of_lints() {
+fn scripts_pass_format_checks_type_checks_and_lints() {
     if has_packages() {
         assert_succeeds(Command::new("npm").args(["run", "check"]));
     }
@@ -64,10 +65,10 @@ fn pages_work_in_browsers() {
     if !has_packages() {
         return;
     }
-    let Some(module) = module::module() else {
+    let Some(module) = module::find_or_build() else {
         return;
     };
-    // The smoke tests look for the same programs, and skip any browser that is missing.
+    // The JavaScript smoke tests look for the same programs and skip any missing browser, so report those skips here.
     if !["firefox-esr", "firefox"].into_iter().any(is_on_path) {
         skipped("the smoke test in Firefox needs firefox-esr or firefox on the PATH");
     }
@@ -75,8 +76,9 @@ fn pages_work_in_browsers() {
         skipped("the smoke test in WebKit needs WebKitWebDriver and Xvfb on the PATH");
     }
     let site = tempfile::tempdir().unwrap();
-    // A draft is enough, because the page tests run every scenario that the lessons offer.
-    assert_succeeds(book_site(Path::new(".."), &module, site.path()).arg("--draft"));
+    // A draft build does not check verdicts. That is fine here, because the page tests run every scenario of every
+    // lesson.
+    assert_succeeds(book_site_command(Path::new(".."), &module, site.path()).arg("--draft"));
     assert_succeeds(
         Command::new("node")
             .args(["--test", "site/tests/pages/all.js"])
@@ -90,26 +92,26 @@ fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {
     if !has_packages() {
         return;
     }
-    let Some(module) = module::module() else {
+    let Some(module) = module::find_or_build() else {
         return;
     };
     let repository = tempfile::tempdir().unwrap();
     let root = repository.path();
-    symlink(book(), root.join("book")).unwrap();
+    symlink(book_dir(), root.join("book")).unwrap();
     for (challenge, step, expect) in [
         ("kafka", "paxos", "valid"),
         ("broadcast", "flood", "invalid"),
     ] {
         let folder = root.join("challenges").join(challenge);
-        let script = format!(
+        let lesson_toml = format!(
             "step = [{{ name = '{step}', run = 'calm' }}]
              run = [{{ name = 'calm', step = '{step}', expect = '{expect}', seconds = 1 }}]"
         );
         fs::create_dir_all(&folder).unwrap();
-        fs::write(folder.join("lesson.toml"), script).unwrap();
+        fs::write(folder.join("lesson.toml"), lesson_toml).unwrap();
     }
     let out = root.join("site");
-    let output = book_site(root, &module, &out).output().unwrap();
+    let output = book_site_command(root, &module, &out).output().unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
     for expected in [
         "challenges/kafka/lesson.toml: step paxos is not in the book's catalog, which has memory",

@@ -26,13 +26,13 @@ fn main() -> ExitCode {
         Some(run) => replay(&arguments.challenge, run, arguments.step.as_deref()),
         None => list_runs(&arguments.challenge),
     };
-    let printed = report.and_then(|report| match writeln!(io::stdout(), "{report}") {
+    let result = report.and_then(|report| match writeln!(io::stdout(), "{report}") {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
             Err(format!("cannot write to stdout: {error}"))
         }
         _ => Ok(()),
     });
-    match printed {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(problem) => {
             eprintln!("error: {problem}");

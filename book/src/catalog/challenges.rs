@@ -10,7 +10,7 @@ use eddy_bench::workload::{self, Source, Workload};
 use glomers::{AnyNode, Context, IntoNode, Result};
 use raft::{Disks, MemoryDisk, Options};
 
-use super::{Challenge, MakeNode, Setting, Step, steps};
+use super::{Challenge, MakeNode, Setting, Step, steps_from_enum};
 
 /// The time that a simulated disk takes to make a write durable.
 const SYNC_TIME: Duration = ms(1);
@@ -51,17 +51,17 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "unique-ids",
             workload::UniqueIds,
-            steps(THREE_NODES, |step: unique_ids::Strategy, cx| step.node(cx)),
+            steps_from_enum(THREE_NODES, |step: unique_ids::Strategy, cx| step.node(cx)),
         ),
         challenge(
             "broadcast",
             workload::Broadcast,
-            steps(FIVE_NODES, |step: broadcast::Variant, cx| Ok(step.node(cx))),
+            steps_from_enum(FIVE_NODES, |step: broadcast::Variant, cx| Ok(step.node(cx))),
         ),
         challenge(
             "g-counter",
             workload::GCounter,
-            steps(
+            steps_from_enum(
                 THREE_NODES,
                 |step: g_counter::Variant, cx| Ok(step.node(cx)),
             ),
@@ -69,12 +69,12 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "kafka",
             workload::Kafka,
-            steps(THREE_NODES, |step: kafka::Variant, cx| Ok(step.node(cx))),
+            steps_from_enum(THREE_NODES, |step: kafka::Variant, cx| Ok(step.node(cx))),
         ),
         challenge(
             "txn-rw-register",
             workload::TxnRwRegister,
-            steps(THREE_NODES, |step: txn_rw_register::Variant, cx| {
+            steps_from_enum(THREE_NODES, |step: txn_rw_register::Variant, cx| {
                 Ok(step.node(cx))
             }),
         )
@@ -82,12 +82,12 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "g-set",
             workload::GSet,
-            steps(FIVE_NODES, |step: g_set::Strategy, cx| Ok(step.node(cx))),
+            steps_from_enum(FIVE_NODES, |step: g_set::Strategy, cx| Ok(step.node(cx))),
         ),
         challenge(
             "pn-counter",
             workload::PnCounter,
-            steps(FIVE_NODES, |step: pn_counter::Strategy, cx| {
+            steps_from_enum(FIVE_NODES, |step: pn_counter::Strategy, cx| {
                 Ok(step.node(cx))
             }),
         ),
@@ -101,13 +101,13 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "leader-election",
             workload::LeaderElection,
-            leader_election(),
+            leader_election_steps(),
         ),
-        challenge("orders", workload::Orders, orders()),
+        challenge("orders", workload::Orders, orders_steps()),
         challenge(
             "jobs",
             workload::Jobs,
-            steps(FIVE_NODES, |policy: jobs::policy::Kind, cx| {
+            steps_from_enum(FIVE_NODES, |policy: jobs::policy::Kind, cx| {
                 any_node(jobs::Jobs::new(cx, policy))
             }),
         )
@@ -143,27 +143,27 @@ fn step_with_disks(
     name: &str,
     summary: &str,
     setting: Setting,
-    node: impl Fn(&Context, MemoryDisk) -> Result<AnyNode> + 'static,
+    make_node: impl Fn(&Context, MemoryDisk) -> Result<AnyNode> + 'static,
 ) -> Step {
-    let node = Rc::new(node);
-    Step::with_cluster(name, summary, setting, move || -> MakeNode {
-        let (node, disks) = (Rc::clone(&node), Disks::new(SYNC_TIME));
+    let make_node = Rc::new(make_node);
+    Step::with_node_factory(name, summary, setting, move || -> MakeNode {
+        let (make_node, disks) = (Rc::clone(&make_node), Disks::new(SYNC_TIME));
         Rc::new(move |cx| {
             let disk = disks.open(cx.id(), &mut cx.rng());
-            node(cx, disk)
+            make_node(cx, disk)
         })
     })
 }
 
-/// Creates a step for each variant of the command-line enum `S`. The nodes have disks.
+/// Creates a step for each variant of the command-line enum `S`. Each node has a disk that survives restarts.
 fn steps_with_disks<S: ValueEnum + Copy + 'static>(
     setting: Setting,
-    node: impl Fn(S, &Context, MemoryDisk) -> Result<AnyNode> + Copy + 'static,
+    make_node: impl Fn(S, &Context, MemoryDisk) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
     let variants = super::variants::<S>();
     let steps = variants.map(|(strategy, name, summary)| {
         step_with_disks(&name, &summary, setting, move |cx, disk| {
-            node(strategy, cx, disk)
+            make_node(strategy, cx, disk)
         })
         .with_aliases_of(strategy)
     });
@@ -196,15 +196,15 @@ fn lin_kv_steps() -> Vec<Step> {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
-    // This step opens a disk that it does not use, so that it gets the same random numbers as `simple`. The two steps
-    // then behave identically until the incorrect commit.
+    // This step opens a disk that it does not use, so that it gets the same random numbers as step `simple`. The two
+    // steps then behave identically until this one commits an entry without checking its term.
     let flawed_step = step_with_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",
         THREE_NODES,
         |cx, _disk| any_node(Watched::without_term_check(cx)),
     );
-    // The solution stays the last step.
+    // Keep the final solution as the last step.
     steps.insert(steps.len() - 1, flawed_step);
     steps
 }
@@ -218,7 +218,7 @@ fn list_append_steps() -> Vec<Step> {
     })
 }
 
-fn leader_election() -> Vec<Step> {
+fn leader_election_steps() -> Vec<Step> {
     use leader_election::{Clock, Strategy, Timing};
 
     let setting = Setting {
@@ -231,7 +231,7 @@ fn leader_election() -> Vec<Step> {
     })
 }
 
-fn orders() -> Vec<Step> {
+fn orders_steps() -> Vec<Step> {
     use orders::archive::MemoryFiles;
     use orders::{Options, Strategy};
 
@@ -240,7 +240,7 @@ fn orders() -> Vec<Step> {
         ..THREE_NODES
     };
     let steps = super::variants::<Strategy>().map(|(strategy, name, summary)| {
-        Step::with_cluster(&name, &summary, setting, move || {
+        Step::with_node_factory(&name, &summary, setting, move || {
             let (disks, files) = (Disks::new(SYNC_TIME), MemoryFiles::new(SYNC_TIME));
             Rc::new(move |cx| {
                 let storage = || Ok((disks.open(cx.id(), &mut cx.rng()), files.of(cx.id())));

@@ -15,7 +15,7 @@ pub use challenges::all;
 /// A factory for the nodes of one cluster.
 pub(crate) type MakeNode = Rc<dyn Fn(&Context) -> Result<AnyNode>>;
 
-/// A challenge.
+/// A challenge: a workload and the node implementations that its lesson presents.
 #[derive(Clone, Serialize)]
 pub struct Challenge {
     /// The name of the challenge's directory in `challenges/`.
@@ -28,11 +28,11 @@ pub struct Challenge {
     /// The workload's options that differ from their defaults.
     #[serde(skip)]
     pub options: &'static [(&'static str, &'static str)],
-    /// The steps, in the order of the lesson. The last one is the solution.
+    /// The steps, in lesson order. The last step is the final solution.
     pub steps: Vec<Step>,
 }
 
-/// One of the successive implementations in a lesson.
+/// One of the successive node implementations in a lesson.
 #[derive(Clone, Serialize)]
 pub struct Step {
     /// The name, as passed to `--strategy`.
@@ -48,7 +48,7 @@ pub struct Step {
     pub commands: String,
     /// Creates the node factory for one run, so that runs do not share durable state.
     #[serde(skip)]
-    cluster: Rc<dyn Fn() -> MakeNode>,
+    new_node_factory: Rc<dyn Fn() -> MakeNode>,
 }
 
 /// The cluster size, client load, latency and duration of a run.
@@ -56,11 +56,11 @@ pub struct Step {
 pub struct Setting {
     /// The number of nodes.
     pub nodes: usize,
-    /// Operations per second, over all clients.
+    /// The total request rate of all clients, in operations per second.
     pub rate: f64,
     /// The one-way latency between nodes, in milliseconds.
     pub latency_ms: u64,
-    /// The length of the main phase, in seconds.
+    /// The duration of the main phase, during which clients send requests, in seconds.
     pub seconds: u64,
 }
 
@@ -68,13 +68,16 @@ pub struct Setting {
 ///
 /// # Errors
 ///
-/// Returns an error that lists all challenges if none has this name.
+/// Returns an error if no challenge has this name. The message lists the valid names.
 pub fn challenge(name: &str) -> Result<Challenge, String> {
-    let mut all = all();
-    match all.iter().position(|challenge| challenge.name == name) {
-        Some(at) => Ok(all.swap_remove(at)),
+    let mut challenges = all();
+    match challenges
+        .iter()
+        .position(|challenge| challenge.name == name)
+    {
+        Some(index) => Ok(challenges.swap_remove(index)),
         None => {
-            let names: Vec<&str> = all.iter().map(|challenge| challenge.name).collect();
+            let names: Vec<&str> = challenges.iter().map(|challenge| challenge.name).collect();
             Err(format!(
                 "there is no challenge {name:?}; there are {}",
                 names.join(", ")
@@ -110,18 +113,18 @@ impl Step {
         name: &str,
         summary: &str,
         setting: Setting,
-        node: impl Fn(&Context) -> Result<AnyNode> + 'static,
+        make_node: impl Fn(&Context) -> Result<AnyNode> + 'static,
     ) -> Step {
-        let node: MakeNode = Rc::new(node);
-        Step::with_cluster(name, summary, setting, move || Rc::clone(&node))
+        let make_node: MakeNode = Rc::new(make_node);
+        Step::with_node_factory(name, summary, setting, move || Rc::clone(&make_node))
     }
 
     /// Creates a step whose nodes have per-cluster resources, such as disks that survive restarts.
-    fn with_cluster(
+    fn with_node_factory(
         name: &str,
         summary: &str,
         setting: Setting,
-        cluster: impl Fn() -> MakeNode + 'static,
+        new_node_factory: impl Fn() -> MakeNode + 'static,
     ) -> Step {
         Step {
             name: name.to_owned(),
@@ -129,7 +132,7 @@ impl Step {
             summary: summary.to_owned(),
             setting,
             commands: String::new(),
-            cluster: Rc::new(cluster),
+            new_node_factory: Rc::new(new_node_factory),
         }
     }
 
@@ -148,18 +151,19 @@ impl Step {
     }
 
     /// Returns the node factory for a new cluster.
-    pub(crate) fn nodes(&self) -> MakeNode {
-        (self.cluster)()
+    pub(crate) fn node_factory(&self) -> MakeNode {
+        (self.new_node_factory)()
     }
 }
 
 /// Creates a step for each variant of the command-line enum `S`, with its `--help` text as the summary.
-fn steps<S: ValueEnum + Copy + 'static>(
+fn steps_from_enum<S: ValueEnum + Copy + 'static>(
     setting: Setting,
-    node: impl Fn(S, &Context) -> Result<AnyNode> + Copy + 'static,
+    make_node: impl Fn(S, &Context) -> Result<AnyNode> + Copy + 'static,
 ) -> Vec<Step> {
     let steps = variants::<S>().map(|(strategy, name, summary)| {
-        Step::new(&name, &summary, setting, move |cx| node(strategy, cx)).with_aliases_of(strategy)
+        Step::new(&name, &summary, setting, move |cx| make_node(strategy, cx))
+            .with_aliases_of(strategy)
     });
     steps.collect()
 }

@@ -16,17 +16,19 @@ use crate::catalog;
 use crate::network::Network;
 use crate::question::{Resolved, RunRequest};
 
-/// The request for the list of challenges.
-const CATALOG: &str = r#""catalog""#;
+/// The request line that asks for the list of challenges.
+const CATALOG_REQUEST: &str = r#""catalog""#;
 
 /// Handles requests, one per line. The line `"catalog"` requests the [challenges](catalog::all).
 ///
 /// With `"network":"maelstrom"`, the run uses the network model of the official tests. The default is `independent`.
-/// With `"shrunk":TOKEN`, the run is reduced as the shrinker's token specifies.
+/// With `"shrunk":TOKEN`, the run includes only the operations and faults that the token selects. The shrinker prints
+/// such tokens.
 ///
-/// A request for [the reader's own nodes](RunRequest::own) first returns an [`EventBatch`](super::EventBatch). The
-/// caller replies with the nodes' output, a [`NodeOutput`](super::NodeOutput). This repeats until the simulator returns
-/// the [`RunResponse`], which has an additional list of `warnings`. Sending a new request instead abandons the run.
+/// If the caller [executes the nodes itself](RunRequest::own), the simulator first returns an
+/// [`EventBatch`](super::EventBatch). The caller replies with the nodes' output, a [`NodeOutput`](super::NodeOutput).
+/// This repeats until the simulator returns the [`RunResponse`], which has an additional list of `warnings`. If the
+/// caller sends a new request instead of node output, the run is abandoned.
 #[derive(Default)]
 pub struct Conversation {
     suspended: Option<SuspendedRun>,
@@ -34,7 +36,7 @@ pub struct Conversation {
 
 /// A [`RunRequest`] plus the fields that only a [`Conversation`] accepts.
 struct Request {
-    options: RunRequest,
+    run_request: RunRequest,
     network: Network,
     shrunk: Option<String>,
 }
@@ -45,8 +47,8 @@ struct SuspendedRun {
     mailbox: Rc<RefCell<Mailbox>>,
 }
 
-/// The response for the reader's own nodes. It includes the warnings, because some warnings cause the solution to fail
-/// the challenge.
+/// The response for a run whose nodes the caller executed. It includes the warnings, because some kinds of warning mean
+/// that the solution is incorrect.
 #[derive(Serialize)]
 struct ResponseWithWarnings {
     #[serde(flatten)]
@@ -54,12 +56,13 @@ struct ResponseWithWarnings {
     warnings: Vec<PageWarning>,
 }
 
-/// A warning, as the page shows it.
+/// A warning in the form that the web page displays.
 #[derive(Serialize)]
 struct PageWarning {
     kind: &'static str,
-    /// The first occurrence, as a sentence without a period.
+    /// A description of the warning's first occurrence, as a sentence without a final period.
     text: String,
+    /// Whether this kind of warning means that the solution is incorrect.
     disproves_solution: bool,
 }
 
@@ -82,12 +85,12 @@ impl Conversation {
                 Err(problem) => Request::parse(line).map_err(|_| problem)?,
             };
         }
-        if line.trim() == CATALOG {
+        if line.trim() == CATALOG_REQUEST {
             return to_json(&catalog::all());
         }
         let request = Request::parse(line)?;
-        if request.options.own {
-            self.resume(SuspendedRun::begin(request.resolve()?)?)
+        if request.run_request.own {
+            self.resume(SuspendedRun::start(request.resolve()?)?)
         } else {
             to_json(&respond_resolved(request.resolve()?)?)
         }
@@ -107,14 +110,14 @@ impl Conversation {
 }
 
 impl SuspendedRun {
-    fn begin(request: Resolved) -> Result<SuspendedRun, String> {
+    fn start(request: Resolved) -> Result<SuspendedRun, String> {
         let (simulation, load) = prepare(&request);
         validate(&simulation, &load)?;
         let mailbox = Rc::new(RefCell::new(Mailbox::default()));
         let mut host = RemoteHost::new(Rc::clone(&mailbox), Seed(request.seed));
         let run = async move {
-            let nodes = request.setting.nodes;
-            let run = simulation.run_elsewhere(nodes, &mut host, load).await;
+            let node_count = request.setting.nodes;
+            let run = simulation.run_elsewhere(node_count, &mut host, load).await;
             let warnings = run.warnings().iter().map(|warning| PageWarning {
                 kind: warning.kind.name(),
                 text: warning.first.clone(),
@@ -122,7 +125,7 @@ impl SuspendedRun {
             });
             ResponseWithWarnings {
                 warnings: warnings.collect(),
-                response: RunResponse::of(&run, request),
+                response: RunResponse::from_run(&run, request),
             }
         };
         Ok(SuspendedRun {
@@ -136,24 +139,25 @@ impl Request {
     fn parse(line: &str) -> Result<Request, String> {
         let mut fields: Map<String, Json> = parse(line)?;
         Ok(Request {
-            network: take(&mut fields, "network")?.unwrap_or(Network::Independent),
-            shrunk: take(&mut fields, "shrunk")?,
-            options: serde_json::from_value(fields.into()).map_err(|error| error.to_string())?,
+            network: take_field(&mut fields, "network")?.unwrap_or(Network::Independent),
+            shrunk: take_field(&mut fields, "shrunk")?,
+            run_request: serde_json::from_value(fields.into())
+                .map_err(|error| error.to_string())?,
         })
     }
 
     fn resolve(&self) -> Result<Resolved, String> {
-        if self.options.own && self.shrunk.is_some() {
+        if self.run_request.own && self.shrunk.is_some() {
             return Err("shrunk cannot be used with own nodes".to_owned());
         }
-        self.options
+        self.run_request
             .resolve(self.network)?
-            .shrunk_to(self.shrunk.as_deref())
+            .with_shrink_token(self.shrunk.as_deref())
     }
 }
 
 /// Removes an optional field, and returns its value.
-fn take<T: DeserializeOwned>(
+fn take_field<T: DeserializeOwned>(
     fields: &mut Map<String, Json>,
     name: &str,
 ) -> Result<Option<T>, String> {

@@ -11,9 +11,9 @@ use eddy_bench::host::{Event, Host, StderrLine};
 use eddy_bench::seed::Seed;
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of turns (round trips to the caller) at one instant of virtual time. Nodes that need more are
+/// The maximum number of round trips to the caller at one instant of virtual time. Nodes that need more are
 /// assumed to be in a message loop.
-const MAX_TURNS_PER_INSTANT: u32 = 10_000;
+const MAX_ROUND_TRIPS_PER_INSTANT: u32 = 10_000;
 
 /// The events for the nodes at one instant.
 #[derive(Debug, Serialize)]
@@ -60,7 +60,7 @@ pub struct NodeOutput {
     pub wake: Option<u64>,
 }
 
-/// The mailbox between the host and the caller.
+/// The shared state through which the host and the caller exchange events and node output.
 #[derive(Default)]
 pub(super) struct Mailbox {
     pub batch: Option<EventBatch>,
@@ -71,18 +71,19 @@ pub(super) struct Mailbox {
 pub(super) struct RemoteHost {
     mailbox: Rc<RefCell<Mailbox>>,
     seed: Seed,
-    /// The number of node starts so far. Each start gets its own seed.
-    starts: u64,
+    /// The number of times that any node has started. It is used to derive a different seed for each start.
+    start_count: u64,
     now: Duration,
     /// The events that have not been sent to the caller yet.
     unsent_events: Vec<(usize, NodeEvent)>,
-    /// Whether the host is waiting for the nodes' output. Time does not advance until it arrives.
+    /// Whether the host is waiting for the nodes' output. Virtual time does not advance until the output arrives.
     is_awaiting_output: bool,
     events: VecDeque<Event>,
-    wake: Option<Duration>,
+    /// When the next timer of any node is due.
+    next_timer: Option<Duration>,
     stderr: Vec<StderrLine>,
-    /// The number of turns at the current instant.
-    turns: u32,
+    /// The number of round trips to the caller at the current instant.
+    round_trips: u32,
 }
 
 impl RemoteHost {
@@ -90,14 +91,14 @@ impl RemoteHost {
         RemoteHost {
             mailbox,
             seed: seed.derive("nodes"),
-            starts: 0,
+            start_count: 0,
             now: Duration::ZERO,
             unsent_events: Vec::new(),
             is_awaiting_output: false,
             events: VecDeque::new(),
-            wake: None,
+            next_timer: None,
             stderr: Vec::new(),
-            turns: 0,
+            round_trips: 0,
         }
     }
 
@@ -108,10 +109,10 @@ impl RemoteHost {
 
     /// Sends the pending events to the caller.
     fn send_events(&mut self) -> Result<()> {
-        self.turns += 1;
-        if self.turns > MAX_TURNS_PER_INSTANT {
+        self.round_trips += 1;
+        if self.round_trips > MAX_ROUND_TRIPS_PER_INSTANT {
             bail!(
-                "the nodes ran {MAX_TURNS_PER_INSTANT} times without letting time pass: they are probably in a message loop"
+                "the nodes ran {MAX_ROUND_TRIPS_PER_INSTANT} times without letting time pass: they are probably in a message loop"
             );
         }
         self.is_awaiting_output = true;
@@ -124,7 +125,7 @@ impl RemoteHost {
 
     fn apply_output(&mut self, output: NodeOutput) {
         self.is_awaiting_output = false;
-        self.wake = output.wake.map(Duration::from_micros);
+        self.next_timer = output.wake.map(Duration::from_micros);
         let at = self.now;
         let log = output.log.into_iter();
         self.stderr
@@ -132,14 +133,14 @@ impl RemoteHost {
         let lines = output.lines.into_iter();
         self.events
             .extend(lines.map(|(node, line)| Event::Line { node, line }));
-        let ended = output.ended.into_iter();
+        let exits = output.ended.into_iter();
         self.events
-            .extend(ended.map(|(node, report)| Event::Exited { node, report }));
+            .extend(exits.map(|(node, report)| Event::Exited { node, report }));
     }
 
     fn advance_time(&mut self, until: Duration) {
         if until > self.now {
-            (self.now, self.turns) = (until, 0);
+            (self.now, self.round_trips) = (until, 0);
         }
     }
 }
@@ -150,9 +151,9 @@ impl Host for RemoteHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        self.starts += 1;
-        // A JavaScript number holds integers of up to 53 bits.
-        let seed = self.seed.derive(&self.starts.to_string()).0 >> 11;
+        self.start_count += 1;
+        // Keep only 53 bits, the most that a JavaScript number can represent exactly.
+        let seed = self.seed.derive(&self.start_count.to_string()).0 >> 11;
         self.queue_event(node, NodeEvent::Start(seed))
     }
 
@@ -177,12 +178,12 @@ impl Host for RemoteHost {
             if let Some(event) = self.events.pop_front() {
                 return Poll::Ready(Ok(event));
             }
-            let wake = self
-                .wake
-                .filter(|wake| until.is_none_or(|until| *wake <= until));
+            let next_timer = self
+                .next_timer
+                .filter(|next_timer| until.is_none_or(|until| *next_timer <= until));
             if self.unsent_events.is_empty() {
-                match (wake, until) {
-                    (Some(wake), _) => self.advance_time(wake),
+                match (next_timer, until) {
+                    (Some(next_timer), _) => self.advance_time(next_timer),
                     (None, Some(until)) => {
                         self.advance_time(until);
                         return Poll::Ready(Ok(Event::TimeReached));

@@ -1,7 +1,7 @@
-//! The fenced blocks of a README, and the `make lesson-NAME` commands in its text.
+//! Rewrites the fenced code blocks of a README, and finds the `make lesson-NAME` commands in its text.
 
-/// The start of every command that replays a run.
-const COMMAND: &str = "make lesson-";
+/// The prefix of every command that replays a run.
+const COMMAND_PREFIX: &str = "make lesson-";
 
 /// A command that replays a run.
 #[derive(Debug, PartialEq)]
@@ -14,7 +14,7 @@ pub(super) struct Command<'a> {
 impl<'a> Command<'a> {
     /// Parses `make lesson-CHALLENGE RUN=name`, optionally followed by `STEP=name`.
     pub fn parse(text: &'a str, challenge: &str) -> Result<Command<'a>, String> {
-        let arguments = text.strip_prefix(COMMAND).unwrap_or_default();
+        let arguments = text.strip_prefix(COMMAND_PREFIX).unwrap_or_default();
         let words: Vec<&str> = arguments.split([' ', '=']).collect();
         match words[..] {
             [lesson, "RUN", run] if lesson == challenge => Ok(Command { run, step: None }),
@@ -23,7 +23,7 @@ impl<'a> Command<'a> {
                 step: Some(step),
             }),
             _ => Err(format!(
-                "`{text}` should be `{COMMAND}{challenge} RUN=name`, optionally with `STEP=name`, on one line"
+                "`{text}` should be `{COMMAND_PREFIX}{challenge} RUN=name`, optionally with `STEP=name`, on one line"
             )),
         }
     }
@@ -31,7 +31,7 @@ impl<'a> Command<'a> {
 
 /// Returns the text of every command that replays a run, whether it is inline or in a block.
 pub(super) fn commands(readme: &str) -> impl Iterator<Item = &str> {
-    readme.match_indices(COMMAND).map(|(start, _)| {
+    readme.match_indices(COMMAND_PREFIX).map(|(start, _)| {
         let rest = &readme[start..];
         rest[..rest.find(['`', '\n', '#']).unwrap_or(rest.len())].trim_end()
     })
@@ -88,11 +88,11 @@ mod tests {
     #[test]
     fn commands_are_found_inline_and_in_blocks() {
         let readme = "Run `make lesson-a RUN=b STEP=c`.\n```console\n$ make lesson-a RUN=d\n```\n";
-        let found: Vec<_> = commands(readme)
+        let parsed_commands: Vec<_> = commands(readme)
             .map(|text| Command::parse(text, "a").unwrap())
             .map(|command| (command.run, command.step))
             .collect();
-        assert_eq!(found, [("b", Some("c")), ("d", None)]);
+        assert_eq!(parsed_commands, [("b", Some("c")), ("d", None)]);
         assert!(Command::parse("make lesson-other RUN=b", "a").is_err());
     }
 }

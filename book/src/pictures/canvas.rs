@@ -1,4 +1,5 @@
-//! The frame that the lessons' space-time diagrams share: a card with named lanes and a linear time axis.
+//! The common layout of the lessons' space-time diagrams: a background card, one horizontal lane per node, and a linear
+//! time axis.
 
 use std::ops::RangeInclusive;
 
@@ -11,11 +12,11 @@ const WIDTH: f64 = 960.0;
 /// The x coordinate at which the lanes begin, to the right of the node names.
 pub(super) const LEFT: f64 = 118.0;
 /// The x coordinate at which the lanes end.
-pub(super) const END: f64 = WIDTH - 36.0;
+pub(super) const RIGHT: f64 = WIDTH - 36.0;
 /// The space below the last lane, for time labels and the legend.
-const BOTTOM: f64 = 92.0;
+const BOTTOM_MARGIN: f64 = 92.0;
 /// Half the height of the bar that shows a node's state.
-pub(super) const BAR: f64 = 14.0;
+pub(super) const HALF_BAR_HEIGHT: f64 = 14.0;
 
 pub(super) const LANES: Lanes = Lanes {
     time: TimeAxis::Right,
@@ -26,73 +27,79 @@ pub(super) const LANES: Lanes = Lanes {
 /// A picture under construction. Times are in microseconds.
 pub(super) struct Canvas {
     pub svg: Svg,
-    /// The time that the picture covers.
+    /// The time interval that the picture covers.
     span: RangeInclusive<i64>,
     /// The y coordinate of the time axis.
-    pub bottom: f64,
+    pub axis_y: f64,
 }
 
 impl Canvas {
-    /// Creates a canvas with a card as its background, so that it is legible on light and dark pages.
-    pub fn new(lanes: usize, span: RangeInclusive<i64>, title: &str) -> Canvas {
-        let height = LANES.across(lanes - 1) + BOTTOM;
+    /// Creates a canvas with an opaque background, so that the picture is legible on both light and dark pages.
+    pub fn new(lane_count: usize, span: RangeInclusive<i64>, title: &str) -> Canvas {
+        let height = LANES.across(lane_count - 1) + BOTTOM_MARGIN;
         let attributes = [("role", "img".to_owned()), ("aria-label", title.to_owned())];
         let mut svg = Svg::new(WIDTH, height, &attributes, STYLE);
         svg.rounded_rect("card", (0.5, 0.5), (WIDTH - 0.5, height - 0.5), 8.0);
         Canvas {
             svg,
             span,
-            bottom: height - BOTTOM + 36.0,
+            axis_y: height - BOTTOM_MARGIN + 36.0,
         }
     }
 
-    /// Returns the x coordinate of a time, which may be outside the picture.
-    pub fn x(&self, at: i64) -> f64 {
+    /// Returns the x coordinate for a time. The result may lie outside the picture.
+    pub fn x(&self, time_us: i64) -> f64 {
         let (start, end) = (*self.span.start(), *self.span.end());
-        LEFT + (at - start) as f64 / (end - start) as f64 * (END - LEFT)
+        LEFT + (time_us - start) as f64 / (end - start) as f64 * (RIGHT - LEFT)
     }
 
-    /// Returns the point on a lane at a time.
-    pub fn on(&self, lane: usize, at: i64) -> OnLane {
-        let along = self.x(at);
+    /// Returns the point on `lane` at the given time.
+    pub fn point_on_lane(&self, lane: usize, time_us: i64) -> OnLane {
+        let along = self.x(time_us);
         OnLane { lane, along }
     }
 
     /// Draws labeled time ticks. They are at least 10 ms apart, and the spacing grows with the picture's duration.
-    pub fn times(&mut self) {
+    pub fn draw_time_ticks(&mut self) {
         let (start, end) = (*self.span.start(), *self.span.end());
         let steps = [
             10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000, 2_000_000, 5_000_000,
         ];
         let step = steps.into_iter().find(|step| (end - start) / step <= 9);
         let step = step.unwrap_or(10_000_000);
-        let first = (start + step - 1).div_euclid(step);
-        for at in (first..=end.div_euclid(step)).map(|tick| tick * step) {
-            let x = self.x(at);
-            LANES.tick(&mut self.svg, x, 14.0..self.bottom);
-            let label = format!("{} ms", at / 1000);
+        let first_tick = (start + step - 1).div_euclid(step);
+        for time_us in (first_tick..=end.div_euclid(step)).map(|tick| tick * step) {
+            let x = self.x(time_us);
+            LANES.tick(&mut self.svg, x, 14.0..self.axis_y);
+            let label = format!("{} ms", time_us / 1000);
             self.svg
-                .text("small middle", (x, self.bottom + 18.0), &label);
+                .text("small middle", (x, self.axis_y + 18.0), &label);
         }
     }
 
-    /// Draws a lane with its name and a note.
-    pub fn lane(&mut self, lane: usize, name: &str, note: &str) {
-        LANES.lane(&mut self.svg, lane, LEFT - 12.0..END);
+    /// Draws a lane with its name, and a note below the name.
+    pub fn draw_lane(&mut self, lane: usize, name: &str, note: &str) {
+        LANES.lane(&mut self.svg, lane, LEFT - 12.0..RIGHT);
         let y = LANES.across(lane);
-        let at = if note.is_empty() { y + 7.0 } else { y };
-        self.svg.text("name", (16.0, at), name);
+        let name_y = if note.is_empty() { y + 7.0 } else { y };
+        self.svg.text("name", (16.0, name_y), name);
         self.svg.text("small", (16.0, y + 19.0), note);
     }
 
     /// Draws a message that never reached lane `to`, with a cross at its end if `is_crossed` is set. Returns the end of
     /// the line.
-    pub fn lost(&mut self, class: &str, sent: OnLane, to: usize, is_crossed: bool) -> (f64, f64) {
+    pub fn draw_lost_message(
+        &mut self,
+        class: &str,
+        source: OnLane,
+        to: usize,
+        is_crossed: bool,
+    ) -> (f64, f64) {
         let destination = OnLane {
             lane: to,
-            along: sent.along + 75.0,
+            along: source.along + 75.0,
         };
-        let end = LANES.lost_message(&mut self.svg, class, [sent, destination], 0.4);
+        let end = LANES.lost_message(&mut self.svg, class, [source, destination], 0.4);
         if is_crossed {
             space_time::cross(&mut self.svg, end);
         }

@@ -1,14 +1,14 @@
 //! Draws how a value propagates through the cluster.
 
-use super::canvas::{BAR, Canvas, END, LANES, LEFT};
+use super::canvas::{Canvas, HALF_BAR_HEIGHT, LANES, LEFT, RIGHT};
 use super::scene::{Lane, Message, Role, Scene};
 
-/// The approximate width of a letter.
+/// The approximate width of a character, in pixels.
 const CHAR_WIDTH: f64 = 8.6;
-/// The approximate width of a bold letter.
+/// The approximate width of a bold character, in pixels.
 const BOLD_CHAR_WIDTH: f64 = 9.8;
 /// The minimum delay, in microseconds, between a node receiving and forwarding the value. Shorter delays are not drawn.
-const MIN_WAIT: i64 = 20_000;
+const MIN_WAIT_US: i64 = 20_000;
 
 /// Returns the picture as a standalone SVG document.
 pub(super) fn draw(scene: &Scene, title: &str) -> String {
@@ -19,17 +19,17 @@ pub(super) fn draw(scene: &Scene, title: &str) -> String {
     for fault in &scene.faults {
         fault.draw(&mut drawing.canvas);
     }
-    drawing.canvas.times();
+    drawing.canvas.draw_time_ticks();
     for (index, lane) in scene.lanes.iter().enumerate() {
-        drawing.lane(index, lane);
+        drawing.draw_lane(index, lane);
     }
     for message in &scene.messages {
-        drawing.message(message);
+        drawing.draw_message(message);
     }
     for (index, lane) in scene.lanes.iter().enumerate() {
-        drawing.labels(index, lane);
+        drawing.draw_labels(index, lane);
     }
-    drawing.legend();
+    drawing.draw_legend();
     drawing.canvas.svg.finish()
 }
 
@@ -39,70 +39,92 @@ struct Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    fn lane(&mut self, index: usize, lane: &Lane) {
+    fn draw_lane(&mut self, index: usize, lane: &Lane) {
         let canvas = &mut self.canvas;
-        canvas.lane(index, &lane.name, &lane.note);
+        canvas.draw_lane(index, &lane.name, &lane.note);
         let Some(received_at) = lane.received_at else {
-            let from = canvas.x(0);
-            LANES.bar(&mut canvas.svg, "never", index, from..END, 2.0 * BAR);
+            let start_x = canvas.x(0);
+            LANES.bar(
+                &mut canvas.svg,
+                "never",
+                index,
+                start_x..RIGHT,
+                2.0 * HALF_BAR_HEIGHT,
+            );
             return;
         };
-        let from = canvas.x(received_at);
-        if from < END {
-            LANES.bar(&mut canvas.svg, "has", index, from..END, 2.0 * BAR);
+        let start_x = canvas.x(received_at);
+        if start_x < RIGHT {
+            LANES.bar(
+                &mut canvas.svg,
+                "has",
+                index,
+                start_x..RIGHT,
+                2.0 * HALF_BAR_HEIGHT,
+            );
         }
-        if let Some(until) = delayed_forward_time(lane) {
-            let to = canvas.x(until).min(END);
-            LANES.bar(&mut canvas.svg, "waits", index, from..to, 2.0 * BAR);
+        if let Some(forwarded_at) = delayed_forward_time(lane) {
+            let end_x = canvas.x(forwarded_at).min(RIGHT);
+            LANES.bar(
+                &mut canvas.svg,
+                "waits",
+                index,
+                start_x..end_x,
+                2.0 * HALF_BAR_HEIGHT,
+            );
         }
     }
 
     /// Draws a lane's labels on top of the messages.
-    fn labels(&mut self, index: usize, lane: &Lane) {
+    fn draw_labels(&mut self, index: usize, lane: &Lane) {
         let (canvas, y) = (&mut self.canvas, LANES.across(index));
         let value = &self.scene.value;
         let Some(received_at) = lane.received_at else {
-            let at = ((canvas.x(0) + END) / 2.0, y + 6.0);
+            let position = ((canvas.x(0) + RIGHT) / 2.0, y + 6.0);
             let text = format!("never gets {value}");
-            canvas.svg.text("never-text middle", at, &text);
+            canvas.svg.text("never-text middle", position, &text);
             return;
         };
-        let from = canvas.x(received_at);
-        if let Some(until) = delayed_forward_time(lane) {
-            let to = canvas.x(until);
-            let text = format!("waits {} ms", (until - received_at + 500) / 1000);
-            let fits = to - from - 14.0 > text.len() as f64 * BOLD_CHAR_WIDTH;
-            let at = if fits { y + 6.0 } else { y + BAR + 20.0 };
-            let at = ((from + to) / 2.0, at);
-            canvas.svg.text("waits-text middle halo", at, &text);
+        let start_x = canvas.x(received_at);
+        if let Some(forwarded_at) = delayed_forward_time(lane) {
+            let end_x = canvas.x(forwarded_at);
+            let text = format!("waits {} ms", (forwarded_at - received_at + 500) / 1000);
+            let fits = end_x - start_x - 14.0 > text.len() as f64 * BOLD_CHAR_WIDTH;
+            let text_y = if fits {
+                y + 6.0
+            } else {
+                y + HALF_BAR_HEIGHT + 20.0
+            };
+            let position = ((start_x + end_x) / 2.0, text_y);
+            canvas.svg.text("waits-text middle halo", position, &text);
         }
         if lane.is_origin {
-            let request = canvas.on(index, received_at);
+            let request = canvas.point_on_lane(index, received_at);
             LANES.dot(&mut canvas.svg, "request", request);
             let text = format!("a client sends {value}");
-            let at = (from - 6.0, y - BAR - 10.0);
-            canvas.svg.text("halo", at, &text);
+            let position = (start_x - 6.0, y - HALF_BAR_HEIGHT - 10.0);
+            canvas.svg.text("halo", position, &text);
         }
     }
 
-    fn message(&mut self, message: &Message) {
-        let class = class(message.role);
+    fn draw_message(&mut self, message: &Message) {
+        let class = css_class(message.role);
         let canvas = &mut self.canvas;
-        let sent = canvas.on(message.from, message.sent);
-        if let Some(received) = message.received {
-            let ends = [sent, canvas.on(message.to, received)];
-            LANES.message(&mut canvas.svg, class, ends, LEFT..END);
-        } else if message.role == Role::Carries {
-            canvas.lost("lost", sent, message.to, true);
+        let source = canvas.point_on_lane(message.from, message.sent_at);
+        if let Some(received_at) = message.received_at {
+            let endpoints = [source, canvas.point_on_lane(message.to, received_at)];
+            LANES.message(&mut canvas.svg, class, endpoints, LEFT..RIGHT);
+        } else if message.role == Role::CarriesValue {
+            canvas.draw_lost_message("lost", source, message.to, true);
         } else {
-            canvas.lost(class, sent, message.to, false);
+            canvas.draw_lost_message(class, source, message.to, false);
         }
     }
 
     /// Draws the legend for the bars and for the kinds of messages in the picture.
-    fn legend(&mut self) {
+    fn draw_legend(&mut self) {
         let canvas = &mut self.canvas;
-        let y = canvas.bottom + 42.0;
+        let y = canvas.axis_y + 42.0;
         let value = &self.scene.value;
         let bar_label = format!("has {value}");
         canvas
@@ -111,8 +133,8 @@ impl Drawing<'_> {
         canvas.svg.text("small", (LEFT + 34.0, y), &bar_label);
         let mut x = LEFT + 34.0 + bar_label.len() as f64 * CHAR_WIDTH + 18.0;
         let entries = [
-            (Role::Carries, format!("message with {value}")),
-            (Role::Acknowledges, "its acknowledgement".to_owned()),
+            (Role::CarriesValue, format!("message with {value}")),
+            (Role::Acknowledgement, "its acknowledgement".to_owned()),
             (Role::Other, "other message".to_owned()),
         ];
         for (role, text) in entries {
@@ -122,23 +144,23 @@ impl Drawing<'_> {
             }
             canvas
                 .svg
-                .arrow(class(role), (x, y - 5.0), (x + 38.0, y - 5.0));
+                .arrow(css_class(role), (x, y - 5.0), (x + 38.0, y - 5.0));
             canvas.svg.text("small", (x + 46.0, y), &text);
             x += 46.0 + text.len() as f64 * CHAR_WIDTH + 18.0;
         }
     }
 }
 
-/// Returns when the node forwarded the value, if it waited at least [`MIN_WAIT`] before doing so.
+/// Returns the time at which the node forwarded the value, if the node waited at least [`MIN_WAIT_US`] before doing so.
 fn delayed_forward_time(lane: &Lane) -> Option<i64> {
-    let (received_at, until) = (lane.received_at?, lane.forwarded_at?);
-    (until - received_at >= MIN_WAIT).then_some(until)
+    let (received_at, forwarded_at) = (lane.received_at?, lane.forwarded_at?);
+    (forwarded_at - received_at >= MIN_WAIT_US).then_some(forwarded_at)
 }
 
-fn class(role: Role) -> &'static str {
+fn css_class(role: Role) -> &'static str {
     match role {
-        Role::Carries => "carries",
-        Role::Acknowledges => "acknowledges",
+        Role::CarriesValue => "carries",
+        Role::Acknowledgement => "acknowledges",
         Role::Other => "other",
     }
 }

@@ -5,22 +5,29 @@ use std::ops::RangeInclusive;
 use eddy_bench::simulation::Run;
 use eddy_bench::trace::fault_intervals;
 
-use super::canvas::{Canvas, END, LANES, LEFT};
+use super::canvas::{Canvas, LANES, LEFT, RIGHT};
 
-/// An injected fault. Its times are microseconds since the picture's origin.
+/// An injected fault. Times are in microseconds, relative to time zero of the picture.
 pub(super) struct Fault {
     name: String,
-    from: i64,
-    to: i64,
-    /// The partition lines to draw. Each has the index of the lane above it, and a label.
+    start_us: i64,
+    end_us: i64,
+    /// The partition lines to draw. Each entry holds the index of the lane above the line, and a label.
     partition_lines: Vec<(usize, &'static str)>,
 }
 
 impl Fault {
-    /// Returns the faults that overlap `span`. The picture's origin is `start` microseconds into the history.
-    pub fn all(run: &Run, lanes: &[&str], start: i64, span: &RangeInclusive<i64>) -> Vec<Fault> {
+    /// Returns the faults that overlap `span`. `origin_us` is the time in the history that corresponds to time zero of
+    /// the picture.
+    pub fn overlapping(
+        run: &Run,
+        lanes: &[&str],
+        origin_us: i64,
+        span: &RangeInclusive<i64>,
+    ) -> Vec<Fault> {
         let faults = fault_intervals(run.history()).into_iter().map(|fault| {
-            let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64 - start);
+            let [start_us, end_us] =
+                [fault.from, fault.to].map(|time| time.as_micros() as i64 - origin_us);
             let is_blocked = |receiver: &str, sender: &str| {
                 let senders = fault.blocked.get(receiver);
                 senders.is_some_and(|senders| senders.contains(sender))
@@ -34,13 +41,13 @@ impl Fault {
             });
             Fault {
                 name: fault.name.to_string(),
-                from,
-                to,
+                start_us,
+                end_us,
                 partition_lines: partition_lines.collect(),
             }
         });
         faults
-            .filter(|fault| fault.from <= *span.end() && fault.to >= *span.start())
+            .filter(|fault| fault.start_us <= *span.end() && fault.end_us >= *span.start())
             .collect()
     }
 
@@ -51,13 +58,18 @@ impl Fault {
 
     /// Shades the fault's interval, and draws a partition line between adjacent lanes that are cut off from each other.
     pub fn draw(&self, canvas: &mut Canvas) {
-        let from = canvas.x(self.from).max(LEFT);
-        let to = canvas.x(self.to).min(END);
-        LANES.band(&mut canvas.svg, "fault", from..to, 12.0..canvas.bottom);
-        for &(lane, name) in &self.partition_lines {
-            LANES.wall(&mut canvas.svg, lane, from..to);
-            let at = (to - 10.0, LANES.across(lane) + LANES.pitch / 2.0 - 8.0);
-            canvas.svg.text("fault-text end halo", at, name);
+        let start_x = canvas.x(self.start_us).max(LEFT);
+        let end_x = canvas.x(self.end_us).min(RIGHT);
+        LANES.band(
+            &mut canvas.svg,
+            "fault",
+            start_x..end_x,
+            12.0..canvas.axis_y,
+        );
+        for &(lane, label) in &self.partition_lines {
+            LANES.wall(&mut canvas.svg, lane, start_x..end_x);
+            let position = (end_x - 10.0, LANES.across(lane) + LANES.pitch / 2.0 - 8.0);
+            canvas.svg.text("fault-text end halo", position, label);
         }
     }
 }

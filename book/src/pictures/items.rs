@@ -1,4 +1,4 @@
-//! Extracts whole items, such as functions, from Rust source that rustfmt has formatted.
+//! Extracts complete items, such as functions, from rustfmt-formatted Rust source code.
 
 use std::ops::Range;
 
@@ -19,19 +19,19 @@ pub(super) fn extract(source: &str, name: &str) -> Result<String, String> {
         Some((owner, item)) => (Some(owner), item),
         None => (None, name),
     };
-    let starts: Vec<usize> = (0..lines.len())
-        .filter(|&at| declares(lines[at], item))
-        .filter(|&at| owner.is_none_or(|owner| is_in_impl(&lines[..=at], owner)))
+    let declaration_lines: Vec<usize> = (0..lines.len())
+        .filter(|&line_index| declares(lines[line_index], item))
+        .filter(|&line_index| owner.is_none_or(|owner| is_in_impl(&lines[..=line_index], owner)))
         .collect();
-    let [start] = starts[..] else {
+    let [start] = declaration_lines[..] else {
         return Err(format!(
             "expected one item called {name}, found {}; `Type::name` selects a method",
-            starts.len()
+            declaration_lines.len()
         ));
     };
-    let extent = extent(lines, start).ok_or_else(|| format!("{name} has no end"))?;
+    let line_range = item_line_range(lines, start).ok_or_else(|| format!("{name} has no end"))?;
     let indentation = indentation(lines[start]);
-    let unindented: Vec<&str> = lines[extent]
+    let unindented: Vec<&str> = lines[line_range]
         .iter()
         .map(|line| line.strip_prefix(indentation).unwrap_or(line))
         .collect();
@@ -55,7 +55,7 @@ fn declares(line: &str, name: &str) -> bool {
         .any(|pair| KEYWORDS.contains(&pair[0]) && pair[1] == name)
 }
 
-/// Returns whether the last of these lines is inside an `impl` block whose header names `owner`.
+/// Returns whether the last line in `lines` is inside an `impl` block whose header names `owner`.
 fn is_in_impl(lines: &[&str], owner: &str) -> bool {
     let header = lines
         .iter()
@@ -63,8 +63,8 @@ fn is_in_impl(lines: &[&str], owner: &str) -> bool {
     header.is_some_and(|header| words(header).any(|word| word == owner))
 }
 
-/// Returns the lines of the item that is declared in line `start`.
-fn extent(lines: &[&str], start: usize) -> Option<Range<usize>> {
+/// Returns the line range of the item declared on line `start`, including its doc comment and attributes.
+fn item_line_range(lines: &[&str], start: usize) -> Option<Range<usize>> {
     let outer_indentation = indentation(lines[start]);
     let preamble_length = lines[..start]
         .iter()
@@ -105,15 +105,15 @@ impl Node for B {
 ";
 
     #[test]
-    fn item_is_extracted_whole_with_its_comment() {
-        let extracted = |name| extract(SOURCE, name).unwrap();
-        assert_eq!(extracted("LIMIT"), "const LIMIT: u32 = 3;");
-        assert_eq!(extracted("stop"), "fn stop() {}");
+    fn extracted_item_includes_body_and_doc_comment() {
+        let extract_item = |name| extract(SOURCE, name).unwrap();
+        assert_eq!(extract_item("LIMIT"), "const LIMIT: u32 = 3;");
+        assert_eq!(extract_item("stop"), "fn stop() {}");
         assert_eq!(
-            extracted("A::run"),
+            extract_item("A::run"),
             "/// Calls fn run.\npub fn run(&self) {\n    if x {\n        y();\n    }\n}"
         );
-        assert_eq!(extracted("B::run"), "async fn run(\n    self,\n) {\n}");
+        assert_eq!(extract_item("B::run"), "async fn run(\n    self,\n) {\n}");
     }
 
     #[test]

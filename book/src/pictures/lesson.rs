@@ -14,7 +14,7 @@ use super::spec::{Claim, LessonRun, Spec};
 use super::{attack, draw, items, metrics};
 use crate::network::Network;
 
-/// The phrase that a README must contain if one of its runs does not use the network model of the official tests.
+/// A README must contain this phrase if any of its runs does not use Maelstrom's network model.
 const INDEPENDENT_DELIVERY_PHRASE: &str = "delivered independently";
 
 /// The expected contents of a lesson's files.
@@ -23,7 +23,7 @@ pub struct Lesson {
     pub readme: String,
     /// The name and the content of each picture.
     pub pictures: Vec<(String, String)>,
-    /// A line for each run, with its metrics.
+    /// One line of metrics for each run.
     pub figures: Vec<String>,
 }
 
@@ -35,8 +35,9 @@ impl Lesson {
     ///
     /// # Errors
     ///
-    /// Returns an error if a run cannot be simulated or contradicts a claim, or if the README names code that does not
-    /// exist or has a command whose verdict `lesson.toml` does not state. The message has one paragraph per problem.
+    /// Returns an error if a run cannot be simulated, or if its result differs from what `lesson.toml` claims. It is
+    /// also an error if the README refers to missing code, or has a command with no expected verdict in `lesson.toml`.
+    /// The message has one paragraph per problem.
     pub fn of(folder: &Path) -> Result<Option<Lesson>, String> {
         if !folder.join("lesson.toml").exists() {
             return Ok(None);
@@ -52,16 +53,16 @@ impl Lesson {
         let mut problems = Vec::new();
         for run in &spec.runs {
             if run.network() == Network::Independent
-                && !lesson.mentions(INDEPENDENT_DELIVERY_PHRASE)
+                && !lesson.readme_contains(INDEPENDENT_DELIVERY_PHRASE)
             {
                 problems.push(format!(
                     "{challenge}: run {} is not on Maelstrom's network, so the README must say \"{INDEPENDENT_DELIVERY_PHRASE}\"",
                     run.name()
                 ));
             }
-            let earlier_problems = problems.len();
+            let previous_problem_count = problems.len();
             for claim in run.claims() {
-                match lesson.check(challenge, run, &claim) {
+                match lesson.check_claim(challenge, run, &claim) {
                     Ok(report) => {
                         reports.insert((run.name().to_owned(), claim.step), report);
                     }
@@ -72,8 +73,8 @@ impl Lesson {
                     )),
                 }
             }
-            if run.overwrite.is_some() && problems.len() > earlier_problems {
-                problems.push(attack::replacement(challenge, run).unwrap_or_else(identity));
+            if run.overwrite.is_some() && problems.len() > previous_problem_count {
+                problems.push(attack::suggest_replacement(challenge, run).unwrap_or_else(identity));
             }
         }
         if !problems.is_empty() {
@@ -82,82 +83,92 @@ impl Lesson {
         lesson
             .fill_blocks(folder, |command| {
                 let command = Command::parse(command, challenge)?;
-                report_of(&command, &spec, &reports)
+                find_report(&command, &spec, &reports)
             })
             .map_err(|problem| format!("{challenge}/README.md: {problem}"))?;
         Ok(Some(lesson))
     }
 
-    fn mentions(&self, words: &str) -> bool {
-        self.readme.replace('\n', " ").contains(words)
+    fn readme_contains(&self, phrase: &str) -> bool {
+        self.readme.replace('\n', " ").contains(phrase)
     }
 
-    /// Simulates one step in a scenario, checks the lesson's claims about it, and records its metrics and pictures.
-    fn check(&mut self, challenge: &str, run: &LessonRun, claim: &Claim) -> Result<Report, String> {
+    /// Runs the scenario with the claim's step, checks the verdict and output against the claim, and records the
+    /// metrics and pictures.
+    fn check_claim(
+        &mut self,
+        challenge: &str,
+        run: &LessonRun,
+        claim: &Claim,
+    ) -> Result<Report, String> {
         let outcome = run.simulate(challenge, &claim.step)?;
-        let report = Report::of(challenge, run, &claim.step, &outcome);
-        let printed = report.to_string();
+        let report = Report::new(challenge, run, &claim.step, &outcome);
+        let output = report.to_string();
         let verdict = outcome.verdict().name();
         if verdict != claim.expect {
-            return Err(format!("expected {}, but got\n{printed}", claim.expect));
+            return Err(format!("expected {}, but got\n{output}", claim.expect));
         }
-        let mut rest = &*printed;
-        for part in &claim.prints {
-            (_, rest) = rest.split_once(part).ok_or_else(|| {
-                format!("expected {part}, after any earlier `prints` entries, in\n{printed}")
+        let mut rest = &*output;
+        for expected_text in &claim.prints {
+            (_, rest) = rest.split_once(expected_text).ok_or_else(|| {
+                format!(
+                    "expected {expected_text}, after any earlier `prints` entries, in\n{output}"
+                )
             })?;
         }
-        let values = metrics::of(&outcome);
+        let values = metrics::compute(&outcome);
         for sentence in &claim.says {
-            self.readme = metrics::fill(&self.readme, sentence, &values)?;
+            self.readme = metrics::update_sentence(&self.readme, sentence, &values)?;
         }
         if claim.step == run.step {
-            self.figures.push(metrics::line(run.name(), &values));
-            self.draw(run, &outcome)?;
+            self.figures.push(metrics::format_line(run.name(), &values));
+            self.draw_pictures(run, &outcome)?;
         }
         Ok(report)
     }
 
-    fn draw(&mut self, run: &LessonRun, outcome: &Run) -> Result<(), String> {
-        let mut add = |file: &str, svg| self.pictures.push((file.to_owned(), svg));
+    fn draw_pictures(&mut self, run: &LessonRun, outcome: &Run) -> Result<(), String> {
+        let mut add_picture = |file: &str, svg| self.pictures.push((file.to_owned(), svg));
         if let Some(picture) = &run.picture {
-            let scene = Scene::of(outcome, picture)?;
-            add(&picture.file, draw::draw(&scene, &picture.title));
+            let scene = Scene::from_run(outcome, picture)?;
+            add_picture(&picture.file, draw::draw(&scene, &picture.title));
         }
         if let Some(logs) = &run.logs {
-            add(&logs.file, logs.draw(outcome)?);
+            add_picture(&logs.file, logs.draw(outcome)?);
         }
         if let Some(overwrite) = &run.overwrite {
-            add(&overwrite.file, overwrite.draw(outcome)?);
+            add_picture(&overwrite.file, overwrite.draw(outcome)?);
         }
         if let Some(slots) = &run.slots {
-            add(&slots.file, slots.draw(outcome)?);
+            add_picture(&slots.file, slots.draw(outcome)?);
         }
         if let Some(lines) = &run.lines {
-            add(&lines.file, lines.draw(outcome)?);
+            add_picture(&lines.file, lines.draw(outcome)?);
         }
         if let Some(exchange) = &run.exchange {
-            add(&exchange.file, exchange.draw(outcome)?);
+            add_picture(&exchange.file, exchange.draw(outcome)?);
         }
         Ok(())
     }
 
-    /// Regenerates the README's code and output blocks. Fails if a command in the README has no checked run.
+    /// Regenerates the README's code and output blocks. Fails if a README command refers to a run that was not checked.
     fn fill_blocks<'r>(
         &mut self,
         folder: &Path,
-        report_of: impl Fn(&str) -> Result<&'r Report, String>,
+        find_report: impl Fn(&str) -> Result<&'r Report, String>,
     ) -> Result<(), String> {
         for command in blocks::commands(&self.readme) {
-            report_of(command)?;
+            find_report(command)?;
         }
         self.readme = blocks::rewrite(&self.readme, |info, content| {
             let words: Vec<&str> = info.split_whitespace().collect();
             match words[..] {
-                ["rust", file, ref names @ ..] => code(&folder.join(file), names).map(Some),
+                ["rust", file, ref names @ ..] => {
+                    extract_items(&folder.join(file), names).map(Some)
+                }
                 ["console"] | ["console", "all"] => {
                     let prompt = content.lines().next().unwrap_or_default();
-                    let report = report_of(prompt.trim_start_matches("$ "))?;
+                    let report = find_report(prompt.trim_start_matches("$ "))?;
                     Ok(Some(if words.contains(&"all") {
                         format!("{prompt}\n{report}")
                     } else {
@@ -180,8 +191,8 @@ fn read(path: &Path) -> Result<String, String> {
     fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// Returns these items of a source file, separated by empty lines.
-fn code(file: &Path, names: &[&str]) -> Result<String, String> {
+/// Returns the named items from a source file, separated by blank lines.
+fn extract_items(file: &Path, names: &[&str]) -> Result<String, String> {
     if names.is_empty() {
         return Err(format!("the block of {} names no item", file.display()));
     }
@@ -194,7 +205,7 @@ fn code(file: &Path, names: &[&str]) -> Result<String, String> {
     Ok(items.join("\n\n"))
 }
 
-fn report_of<'r>(
+fn find_report<'r>(
     command: &Command<'_>,
     spec: &Spec,
     reports: &'r Reports,

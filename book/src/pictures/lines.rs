@@ -1,5 +1,5 @@
 //! Draws a request and its reply as the JSON lines that a node reads and writes, and connects the values that appear in
-//! both.
+//! both lines.
 
 use std::ops::Range;
 
@@ -9,7 +9,7 @@ use eddy_bench::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::logs::rect;
+use super::logs::draw_rect;
 
 const STYLE: &str = concat!(
     include_str!("picture.css"),
@@ -19,9 +19,9 @@ const STYLE: &str = concat!(
 const WIDTH: f64 = 960.0;
 const HEIGHT: f64 = 208.0;
 const LEFT: f64 = 24.0;
-/// The width of one character. The text is stretched to match it.
+/// The width of one character. The text is stretched to this width.
 const CHAR_WIDTH: f64 = 9.0;
-/// The baselines of the request and the reply.
+/// The y coordinates of the text baselines for the request and the reply.
 const BASELINES: [f64; 2] = [62.0, 162.0];
 
 /// The picture's specification in `lesson.toml`. The picture shows the first request of type `request` and its reply.
@@ -38,7 +38,7 @@ impl Lines {
     /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let table = run.message_table();
-        let bodies = table.rows.iter().map(|row| (row, body(&table, row)));
+        let bodies = table.rows.iter().map(|row| (row, parse_body(&table, row)));
         let bodies: Vec<(&MessageRow, Json)> = bodies.collect();
         let is_request = |(row, body): &&(&MessageRow, Json)| {
             role(&table.endpoints[row.src]) == EndpointRole::Client && body["type"] == *self.request
@@ -50,7 +50,7 @@ impl Lines {
         });
         let reply = reply.ok_or("the request has no reply")?;
         let lines = [request, reply].map(|(row, _)| {
-            let [src, dest] = [row.src, row.dest].map(|end| &table.endpoints[end]);
+            let [src, dest] = [row.src, row.dest].map(|endpoint| &table.endpoints[endpoint]);
             let body = table.body(row);
             format!(r#"{{"src":"{src}","dest":"{dest}","body":{body}}}"#)
         });
@@ -58,14 +58,14 @@ impl Lines {
     }
 }
 
-fn body(table: &MessageTable, row: &MessageRow) -> Json {
+fn parse_body(table: &MessageTable, row: &MessageRow) -> Json {
     serde_json::from_str(table.body(row)).unwrap_or_default()
 }
 
 /// Returns the byte ranges of the field values in a JSON line. For a nested object, returns the values inside it rather
 /// than the object.
-fn values(line: &str) -> Vec<Range<usize>> {
-    let mut values = Vec::new();
+fn value_ranges(line: &str) -> Vec<Range<usize>> {
+    let mut ranges = Vec::new();
     let mut offset = 0;
     while let Some(colon) = line[offset..].find(':') {
         offset += colon + 1;
@@ -74,29 +74,34 @@ fn values(line: &str) -> Vec<Range<usize>> {
             && !value.is_object()
         {
             let end = offset + parser.byte_offset();
-            values.push(offset..end);
+            ranges.push(offset..end);
             offset = end;
         }
     }
-    values
+    ranges
 }
 
 fn draw(title: &str, lines: &[String; 2]) -> String {
     let attributes = [("role", "img".to_owned()), ("aria-label", title.to_owned())];
     let mut svg = Svg::new(WIDTH, HEIGHT, &attributes, STYLE);
-    rect(&mut svg, "card", (0.5, 0.5), (WIDTH - 1.0, HEIGHT - 1.0));
-    let [request, reply] = lines.each_ref().map(|line| values(line));
+    draw_rect(&mut svg, "card", (0.5, 0.5), (WIDTH - 1.0, HEIGHT - 1.0));
+    let [request_ranges, reply_ranges] = lines.each_ref().map(|line| value_ranges(line));
     // The x coordinate of a byte offset in a line.
-    let x = |line: &str, at: usize| LEFT + CHAR_WIDTH * line[..at].chars().count() as f64;
+    let x = |line: &str, offset: usize| LEFT + CHAR_WIDTH * line[..offset].chars().count() as f64;
     let [request_y, reply_y] = BASELINES;
-    for from in &request {
-        let is_same = |to: &&Range<usize>| lines[1][(*to).clone()] == lines[0][from.clone()];
-        for to in reply.iter().filter(is_same) {
-            let ends = [(&lines[0], from, request_y), (&lines[1], to, reply_y)];
+    for request_range in &request_ranges {
+        let is_same = |reply_range: &&Range<usize>| {
+            lines[1][(*reply_range).clone()] == lines[0][request_range.clone()]
+        };
+        for reply_range in reply_ranges.iter().filter(is_same) {
+            let ends = [
+                (&lines[0], request_range, request_y),
+                (&lines[1], reply_range, reply_y),
+            ];
             let [top, bottom] = ends.map(|(line, value, baseline)| {
                 let (left, right) = (x(line, value.start), x(line, value.end));
-                let at = (left - 3.0, baseline - 18.0);
-                rect(&mut svg, "has", at, (right - left + 6.0, 26.0));
+                let position = (left - 3.0, baseline - 18.0);
+                draw_rect(&mut svg, "has", position, (right - left + 6.0, 26.0));
                 (left + right) / 2.0
             });
             svg.line("carries", (top, request_y + 8.0), (bottom, reply_y - 18.0));

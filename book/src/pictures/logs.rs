@@ -1,5 +1,5 @@
-//! Draws the logs or values of several nodes at selected times. A log entry is drawn as an outline until its node has
-//! marked it committed.
+//! Draws the logs or values of several nodes at selected times. An entry is drawn as an outline while the node
+//! considers it uncommitted, and filled once it is committed.
 
 use eddy_bench::simulation::Run;
 use eddy_bench::svg::{Svg, px};
@@ -17,18 +17,18 @@ const STYLE: &str = concat!(
 
 const WIDTH: f64 = 960.0;
 /// The width of the column of node names.
-const LEFT: f64 = 74.0;
-/// The space above the first node, which fits a two-line caption for each moment.
-const TOP: f64 = 70.0;
+const NAME_COLUMN_WIDTH: f64 = 74.0;
+/// The space above the first node. It has room for a two-line caption over each column.
+const TOP_MARGIN: f64 = 70.0;
 /// The height of a line of text.
-const LINE: f64 = 21.0;
+const LINE_HEIGHT: f64 = 21.0;
 /// The vertical distance between two nodes.
-const PITCH: f64 = 74.0;
+const ROW_SPACING: f64 = 74.0;
 /// The space below the last node, for the legend.
-const BOTTOM: f64 = 44.0;
-/// The size of an entry with a short text.
-const ENTRY: (f64, f64) = (56.0, 32.0);
-const GAP: f64 = 6.0;
+const BOTTOM_MARGIN: f64 = 44.0;
+/// The minimum width and height of an entry's box.
+const MIN_ENTRY_SIZE: (f64, f64) = (56.0, 32.0);
+const ENTRY_GAP: f64 = 6.0;
 /// The width of one character, including its share of the padding.
 const CHAR_WIDTH: f64 = 12.0;
 
@@ -41,33 +41,35 @@ pub(super) struct Logs {
     pub title: String,
     /// The nodes from top to bottom.
     pub lanes: Vec<String>,
-    /// The moments to show, each as a time in seconds since the history began and a caption.
+    /// The snapshots to show, one per column. Each has a time, in seconds since the history began, and a caption.
     pub moments: Vec<(f64, String)>,
-    /// If set, each log is drawn starting at this index, with the term of each entry. Otherwise its tail is drawn.
+    /// If set, each log is drawn starting at this index, with the term of each entry. Otherwise the last entries of
+    /// each log are drawn.
     pub from_index: Option<usize>,
 }
 
 impl Logs {
     /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
-        let lines = self.moments.iter().map(|(_, text)| text.lines().count());
-        let top = TOP + LINE * lines.max().unwrap_or(0).saturating_sub(2) as f64;
-        let pitch = PITCH + self.from_index.map_or(0.0, |_| LINE);
-        let height = top + pitch * self.lanes.len() as f64 + BOTTOM;
+        let caption_line_counts = self.moments.iter().map(|(_, text)| text.lines().count());
+        let top = TOP_MARGIN
+            + LINE_HEIGHT * caption_line_counts.max().unwrap_or(0).saturating_sub(2) as f64;
+        let row_spacing = ROW_SPACING + self.from_index.map_or(0.0, |_| LINE_HEIGHT);
+        let height = top + row_spacing * self.lanes.len() as f64 + BOTTOM_MARGIN;
         let attributes = [
             ("role", "img".to_owned()),
             ("aria-label", self.title.clone()),
         ];
         let mut svg = Svg::new(WIDTH, height, &attributes, STYLE);
-        rect(&mut svg, "card", (0.5, 0.5), (WIDTH - 1.0, height - 1.0));
-        let column_width = (WIDTH - LEFT) / self.moments.len() as f64;
+        draw_rect(&mut svg, "card", (0.5, 0.5), (WIDTH - 1.0, height - 1.0));
+        let column_width = (WIDTH - NAME_COLUMN_WIDTH) / self.moments.len() as f64;
         let mut has_logs = false;
         for (row, node) in self.lanes.iter().enumerate() {
-            let y = top + pitch * row as f64;
+            let y = top + row_spacing * row as f64;
             svg.text("name", (16.0, y + 36.0), node);
-            for (position, (at, _)) in self.moments.iter().enumerate() {
-                let x = LEFT + column_width * position as f64;
-                match state(run, node, *at)? {
+            for (column, (time_secs, _)) in self.moments.iter().enumerate() {
+                let x = NAME_COLUMN_WIDTH + column_width * column as f64;
+                match state_at(run, node, *time_secs)? {
                     Some(state) => {
                         has_logs |= state.committed.is_some();
                         self.draw_state(&mut svg, &state, (x, y), column_width - 16.0);
@@ -76,17 +78,17 @@ impl Logs {
                 }
             }
         }
-        for (position, (_, text)) in self.moments.iter().enumerate() {
-            let x = LEFT + column_width * position as f64;
-            if position > 0 {
-                svg.line("tick", (x - 14.0, 14.0), (x - 14.0, height - BOTTOM));
+        for (column, (_, text)) in self.moments.iter().enumerate() {
+            let x = NAME_COLUMN_WIDTH + column_width * column as f64;
+            if column > 0 {
+                svg.line("tick", (x - 14.0, 14.0), (x - 14.0, height - BOTTOM_MARGIN));
             }
-            for (line, text) in text.lines().enumerate() {
-                svg.text("", (x, 30.0 + LINE * line as f64), text);
+            for (line_index, text) in text.lines().enumerate() {
+                svg.text("", (x, 30.0 + LINE_HEIGHT * line_index as f64), text);
             }
         }
         if has_logs {
-            legend(&mut svg, height - 18.0);
+            draw_legend(&mut svg, height - 18.0);
         }
         Ok(svg.finish())
     }
@@ -101,26 +103,28 @@ impl Logs {
             .entries_from(self.from_index.unwrap_or(1))
             .filter(|(_, entry)| !entry.text().is_empty())
             .collect();
-        let longest = entries.iter().map(|(_, entry)| entry.text().len()).max();
-        let width = ENTRY.0.max(CHAR_WIDTH * longest.unwrap_or(0) as f64);
-        let visible_max = (available_width / (width + GAP)) as usize;
+        let max_text_len = entries.iter().map(|(_, entry)| entry.text().len()).max();
+        let width = MIN_ENTRY_SIZE
+            .0
+            .max(CHAR_WIDTH * max_text_len.unwrap_or(0) as f64);
+        let max_visible = (available_width / (width + ENTRY_GAP)) as usize;
         let hidden_count = match self.from_index {
             Some(_) => 0,
-            None => entries.len().saturating_sub(visible_max),
+            None => entries.len().saturating_sub(max_visible),
         };
         for (position, (index, entry)) in
-            entries[hidden_count..].iter().take(visible_max).enumerate()
+            entries[hidden_count..].iter().take(max_visible).enumerate()
         {
             let is_committed = state.committed.is_none() || state.is_committed(*index);
-            let (frame, label) = if is_committed {
+            let (box_class, text_class) = if is_committed {
                 ("safe", "safe-text middle")
             } else {
                 ("entry", "middle")
             };
-            let left = x + (width + GAP) * position as f64;
+            let left = x + (width + ENTRY_GAP) * position as f64;
             let middle = left + width / 2.0;
-            rect(svg, frame, (left, y + 18.0), (width, ENTRY.1));
-            svg.text(label, (middle, y + 40.0), &entry.text());
+            draw_rect(svg, box_class, (left, y + 18.0), (width, MIN_ENTRY_SIZE.1));
+            svg.text(text_class, (middle, y + 40.0), &entry.text());
             if let Some(term) = self.from_index.and(entry.term()) {
                 svg.text("small middle", (middle, y + 67.0), &format!("term {term}"));
             }
@@ -129,36 +133,40 @@ impl Logs {
 }
 
 /// Draws the legend for committed and uncommitted entries.
-fn legend(svg: &mut Svg, y: f64) {
+fn draw_legend(svg: &mut Svg, y: f64) {
     let entries = [
-        ("entry", LEFT, "log entry"),
-        ("safe", LEFT + 180.0, "the node knows that it is committed"),
+        ("entry", NAME_COLUMN_WIDTH, "log entry"),
+        (
+            "safe",
+            NAME_COLUMN_WIDTH + 180.0,
+            "the node knows that it is committed",
+        ),
     ];
     for (class, x, text) in entries {
-        rect(svg, class, (x, y - 12.0), (26.0, 14.0));
+        draw_rect(svg, class, (x, y - 12.0), (26.0, 14.0));
         svg.text("small", (x + 34.0, y), text);
     }
 }
 
-/// Returns a node's latest reported state at a time in seconds, or `None` if the node is down then.
-fn state(run: &Run, node: &str, at: f64) -> Result<Option<State>, String> {
-    let at = (at * 1e6).round() as i64;
+/// Returns the last state that the node reported by `time_secs`, or `None` if the node is down at that time.
+fn state_at(run: &Run, node: &str, time_secs: f64) -> Result<Option<State>, String> {
+    let time_us = (time_secs * 1e6).round() as i64;
     let is_dead = fault_intervals(run.history()).iter().any(|fault| {
-        let [from, to] = [fault.from, fault.to].map(|at| at.as_micros() as i64);
+        let [from, to] = [fault.from, fault.to].map(|time| time.as_micros() as i64);
         fault.name == "kill"
-            && (from..to).contains(&at)
+            && (from..to).contains(&time_us)
             && fault.nodes.iter().any(|target| target == node)
     });
     if is_dead {
         return Ok(None);
     }
-    State::of(run, node, at).map(Some)
+    State::latest(run, node, time_us).map(Some)
 }
 
-pub(super) fn rect(svg: &mut Svg, class: &str, at: (f64, f64), size: (f64, f64)) {
+pub(super) fn draw_rect(svg: &mut Svg, class: &str, position: (f64, f64), size: (f64, f64)) {
     let rect = svg.element("rect").with("class", class);
-    rect.with("x", px(at.0))
-        .with("y", px(at.1))
+    rect.with("x", px(position.0))
+        .with("y", px(position.1))
         .with("width", px(size.0))
         .with("height", px(size.1))
         .with("rx", px(4.0))

@@ -8,8 +8,8 @@ use eddy_bench::simulation::Run;
 /// Metrics with their names, such as `msgs/op` or `lost-count`, in the order of Eddy's tables.
 type MetricList = [(String, f64)];
 
-/// Returns the metrics for which a suite can set targets.
-pub(super) fn of(run: &Run) -> Vec<(String, f64)> {
+/// Returns the run's metrics. These are the same metrics that a test suite can set targets for.
+pub(super) fn compute(run: &Run) -> Vec<(String, f64)> {
     let metrics = Metrics::read(&run.results().to_edn(), run.history());
     metrics
         .values
@@ -18,15 +18,15 @@ pub(super) fn of(run: &Run) -> Vec<(String, f64)> {
         .collect()
 }
 
-/// Formats the metrics of a step as one line.
-pub(super) fn line(step: &str, metrics: &MetricList) -> String {
+/// Formats the metrics of a run as one line.
+pub(super) fn format_line(run_name: &str, metrics: &MetricList) -> String {
     let metrics = metrics
         .iter()
-        .map(|(name, value)| format!("{name} {}", rounded(*value)));
-    format!("{step}: {}", metrics.collect::<Vec<_>>().join(", "))
+        .map(|(name, value)| format!("{name} {}", format_rounded(*value)));
+    format!("{run_name}: {}", metrics.collect::<Vec<_>>().join(", "))
 }
 
-/// Finds the sentence in `text` that matches the template `sentence`, and updates its numbers.
+/// Finds the sentence in `text` that matches `template`, and updates its numbers.
 ///
 /// The template has metric names in braces. A metric whose name is prefixed with `~` is rounded to one decimal place.
 /// Any space in the template also matches a line break.
@@ -34,18 +34,23 @@ pub(super) fn line(step: &str, metrics: &MetricList) -> String {
 /// # Errors
 ///
 /// Returns an error if `text` does not contain the sentence, or if the run lacks one of the metrics.
-pub(super) fn fill(text: &str, sentence: &str, metrics: &MetricList) -> Result<String, String> {
-    let (words, names) = split_template(sentence)?;
-    let mut starts = text.char_indices().map(|(at, _)| at);
-    let found = starts.find_map(|start| match_numbers(text, start, &words));
-    let found = found.ok_or_else(|| format!("the README does not contain \"{sentence}\""))?;
-    let mut filled = String::with_capacity(text.len());
-    let mut end = 0;
-    for (range, name) in found.into_iter().zip(names) {
+pub(super) fn update_sentence(
+    text: &str,
+    template: &str,
+    metrics: &MetricList,
+) -> Result<String, String> {
+    let (literals, names) = split_template(template)?;
+    let mut starts = text.char_indices().map(|(offset, _)| offset);
+    let number_ranges = starts.find_map(|start| match_numbers(text, start, &literals));
+    let number_ranges =
+        number_ranges.ok_or_else(|| format!("the README does not contain \"{template}\""))?;
+    let mut updated_text = String::with_capacity(text.len());
+    let mut copied_end = 0;
+    for (range, name) in number_ranges.into_iter().zip(names) {
         let is_approximate = name.starts_with('~');
         let name = name.trim_start_matches('~');
-        let found = metrics.iter().find(|(metric_name, _)| metric_name == name);
-        let (_, metric) = found.ok_or_else(|| {
+        let entry = metrics.iter().find(|(metric_name, _)| metric_name == name);
+        let (_, metric) = entry.ok_or_else(|| {
             let available: Vec<&str> = metrics
                 .iter()
                 .map(|(metric_name, _)| &**metric_name)
@@ -55,66 +60,71 @@ pub(super) fn fill(text: &str, sentence: &str, metrics: &MetricList) -> Result<S
                 available.join(", ")
             )
         })?;
-        filled.push_str(&text[end..range.start]);
+        updated_text.push_str(&text[copied_end..range.start]);
         if is_approximate {
-            filled.push_str(&format!("{metric:.1}"));
+            updated_text.push_str(&format!("{metric:.1}"));
         } else {
-            filled.push_str(&rounded(*metric));
+            updated_text.push_str(&format_rounded(*metric));
         }
-        end = range.end;
+        copied_end = range.end;
     }
-    filled.push_str(&text[end..]);
-    Ok(filled)
+    updated_text.push_str(&text[copied_end..]);
+    Ok(updated_text)
 }
 
 /// Splits a template into its literal parts and its metric names.
-fn split_template(sentence: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
-    let (mut words, mut names) = (Vec::new(), Vec::new());
-    let mut rest = sentence;
+fn split_template(template: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
+    let (mut literals, mut names) = (Vec::new(), Vec::new());
+    let mut rest = template;
     while let Some((before, after)) = rest.split_once('{') {
         let (name, after) = after
             .split_once('}')
-            .ok_or_else(|| format!("\"{sentence}\" lacks a closing brace"))?;
-        words.push(before);
+            .ok_or_else(|| format!("\"{template}\" lacks a closing brace"))?;
+        literals.push(before);
         names.push(name);
         rest = after;
     }
-    words.push(rest);
-    match words[0].is_empty() || names.is_empty() {
-        true => Err(format!(
-            "\"{sentence}\" must begin with a word and name a metric"
-        )),
-        false => Ok((words, names)),
+    literals.push(rest);
+    if literals[0].is_empty() || names.is_empty() {
+        Err(format!(
+            "\"{template}\" must begin with a word and name a metric"
+        ))
+    } else {
+        Ok((literals, names))
     }
 }
 
-/// Matches `words`, separated by numbers, at offset `start` of `text`. Returns the byte ranges of the numbers.
-fn match_numbers(text: &str, start: usize, words: &[&str]) -> Option<Vec<Range<usize>>> {
-    let mut at = start + match_prefix(words[0], &text[start..])?;
-    let mut found = Vec::new();
-    for word in &words[1..] {
+/// Matches `literals`, separated by numbers, at offset `start` of `text`. Returns the byte ranges of the numbers.
+fn match_numbers(text: &str, start: usize, literals: &[&str]) -> Option<Vec<Range<usize>>> {
+    let mut offset = start + match_prefix(literals[0], &text[start..])?;
+    let mut ranges = Vec::new();
+    for literal in &literals[1..] {
         let is_number_char = |c: char| c.is_ascii_digit() || c == '.';
-        let rest = &text[at..];
-        let number = rest.find(|c| !is_number_char(c)).unwrap_or(rest.len());
-        let number = rest[..number].trim_end_matches('.').len();
-        found.push(at..at + number);
-        at += number;
-        at += match_prefix(word, &text[at..])?;
+        let rest = &text[offset..];
+        let number_len = rest.find(|c| !is_number_char(c)).unwrap_or(rest.len());
+        let number_len = rest[..number_len].trim_end_matches('.').len();
+        ranges.push(offset..offset + number_len);
+        offset += number_len;
+        offset += match_prefix(literal, &text[offset..])?;
     }
-    found.iter().all(|range| !range.is_empty()).then_some(found)
+    ranges
+        .iter()
+        .all(|range| !range.is_empty())
+        .then_some(ranges)
 }
 
-/// Returns the length of `words` if `text` starts with them. A line break in `text` matches a space.
-fn match_prefix(words: &str, text: &str) -> Option<usize> {
-    let text = text.as_bytes().get(..words.len())?;
-    let mut pairs = words.bytes().zip(text);
+/// Returns the length of `prefix` if `text` starts with it. A line break in `text` matches a space.
+fn match_prefix(prefix: &str, text: &str) -> Option<usize> {
+    let text = text.as_bytes().get(..prefix.len())?;
+    let mut pairs = prefix.bytes().zip(text);
     pairs
         .all(|(a, &b)| a == b || (a == b' ' && b == b'\n'))
-        .then_some(words.len())
+        .then_some(prefix.len())
 }
 
-/// Rounds to two decimal places below 10, to one below 100, and to an integer otherwise.
-pub(super) fn rounded(value: f64) -> String {
+/// Formats a value with two decimal places if it is below 10, with one if it is below 100, and with none otherwise.
+/// Integers have no decimal places.
+pub(super) fn format_rounded(value: f64) -> String {
     let decimals = match value.abs() {
         _ if value.fract() == 0.0 => 0,
         ..10.0 => 2,
@@ -134,18 +144,25 @@ mod tests {
         let text = "It loses 7 of\n84 values, and costs 9.99 messages.";
         let sentence = "loses {lost} of 84 values, and costs {msgs/op} messages";
         assert_eq!(
-            fill(text, sentence, &metrics).unwrap(),
+            update_sentence(text, sentence, &metrics).unwrap(),
             "It loses 12 of\n84 values, and costs 54.3 messages."
         );
-        let approximate = fill(
+        let approximate_text = update_sentence(
             text,
             "costs {~msgs/op} messages",
             &[("msgs/op".to_owned(), 1.21)],
         );
-        assert!(approximate.unwrap().ends_with("costs 1.2 messages."));
-        let missing = fill(text, "loses {lost} values", &metrics).unwrap_err();
-        assert!(missing.contains("does not contain"), "{missing}");
-        let unknown = fill(text, "loses {found} of", &metrics).unwrap_err();
-        assert!(unknown.contains("it has lost, msgs/op"), "{unknown}");
+        assert!(approximate_text.unwrap().ends_with("costs 1.2 messages."));
+        let missing_sentence_error =
+            update_sentence(text, "loses {lost} values", &metrics).unwrap_err();
+        assert!(
+            missing_sentence_error.contains("does not contain"),
+            "{missing_sentence_error}"
+        );
+        let unknown_metric_error = update_sentence(text, "loses {found} of", &metrics).unwrap_err();
+        assert!(
+            unknown_metric_error.contains("it has lost, msgs/op"),
+            "{unknown_metric_error}"
+        );
     }
 }

@@ -7,7 +7,7 @@
 //! # `make lesson-broadcast RUN=flood` replays the run. The name defaults to the step's name.
 //! name = "flood"
 //! step = "flood"
-//! # The verdict of the run, and a step that is valid in the same scenario. A test checks both.
+//! # The expected verdict, and a step that passes in the same scenario. A test checks both.
 //! expect = "invalid"
 //! fixed-by = "retry"
 //! nodes = 5
@@ -18,7 +18,7 @@
 //! {"at": 5, "do": "cut", "groups": [["n0", "n1"], ["n2", "n3", "n4"]]}
 //! {"at": 10, "do": "heal"}
 //! '''
-//! # Sentences of the README. Names in braces are metrics of the run. `{~msgs/op}` rounds to one decimal place.
+//! # README sentences that quote metrics, with metric names in braces. `{~msgs/op}` rounds to one decimal place.
 //! says = ["lose {lost-count} of {attempt-count} values"]
 //! # Strings that the replay must print, in this order, such as the responses that the README quotes.
 //! prints = ["heal"]
@@ -26,7 +26,7 @@
 //! # "independent", and the README must then contain the words "delivered independently".
 //! network = "maelstrom"
 //!
-//! # A claim about another step in the same scenario, which `STEP=tree` selects. It takes `says` and `prints`, too.
+//! # A claim about another step in the same scenario, which `STEP=tree` selects. It also accepts `says` and `prints`.
 //! [[run.variant]]
 //! step = "tree"
 //! expect = "invalid"
@@ -34,7 +34,7 @@
 //! [run.picture]
 //! file = "flood.svg"
 //! title = "A value stays on its side of a partition"
-//! # The first value that a client sends to this node at or after this time, in seconds.
+//! # Trace the first value that a client sends to this node at or after this time, in seconds.
 //! follow = { node = "n1", from = 6 }
 //! lanes = ["n0", "n1", "n2"]
 //! until-ms = 400
@@ -57,14 +57,14 @@
 //! texts = [["write", "write {/value}"], ["write_ok", "done"]]
 //! ```
 //!
-//! A run can be a shrunk adversary attack in which a committed log entry is overwritten. The moments in its picture and
-//! their captions are derived from the run:
+//! A run can also replay a minimized (shrunk) attack in which the adversary, an adaptive nemesis, causes a committed
+//! log entry to be overwritten. The times and captions in the picture are derived from the run:
 //!
 //! ```toml
 //! rate = 0
 //! faults = ["adversary"]
-//! # If these two lines are missing or no longer show an overwrite, the test searches for an attack that does, and fails
-//! # with the lines that replace them.
+//! # If the next two lines are missing or no longer produce an overwrite, the test searches for a new attack, fails,
+//! # and prints replacement lines.
 //! seed = 7
 //! shrunk = "0,a0.32.43.64"
 //!
@@ -73,8 +73,8 @@
 //! title = "A later leader overwrites a committed entry"
 //! ```
 //!
-//! Each step names its heading and the run that demonstrates it. The book runs that scenario when a reader selects the
-//! step. The site build fails if a name does not match:
+//! Each `[[step]]` table names the step's README heading and the run that demonstrates the step. The book replays that
+//! run when a reader selects the step. The site build fails if the heading or the run does not exist:
 //!
 //! ```toml
 //! [[step]]
@@ -91,21 +91,22 @@
 //! | info string | content |
 //! |---|---|
 //! | `rust src/node.rs learn Node::handle` | The named items of the file, with their doc comments. |
-//! | `console` | A first line such as `$ make lesson-broadcast RUN=flood`, then the adversary's moves, verdict and explanation that it prints. |
+//! | `console` | A command such as `$ make lesson-broadcast RUN=flood`, followed by the end of its output: the adversary's moves, the verdict and the explanation. |
 //! | `console all` | The same, with the whole output. |
-//! | `rust` | An excerpt, typed by hand, that must occur in the challenge's sources. `// …` marks a gap. |
-//! | `json` | Messages, typed by hand, that must be valid JSON. |
+//! | `rust` | A handwritten excerpt that must occur in the challenge's sources. `// …` marks a gap. |
+//! | `json` | Handwritten messages that must be valid JSON. |
 //!
-//! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if one of
-//! them is out of date, if a claim is false, or if the README has a `make lesson-NAME` command without a claim.
+//! `make pictures` draws the pictures, and writes the metrics, code and output into the README. A test fails if any
+//! generated content is out of date, if a claim (an expected verdict or output) is false, or if the README has a
+//! `make lesson-NAME` command without a claim.
 //!
-//! `spec` parses the file and `lesson` checks it. `metrics`, `blocks` and `items` fill in the README, and `replay`
-//! prints a run. `overwrite` finds an overwritten entry in the nodes' `state`, and `attack` searches for a run that has
-//! one.
+//! Module `spec` parses `lesson.toml`, and module `lesson` checks its claims. Modules `metrics`, `blocks` and `items`
+//! fill in the README, and module `replay` prints a run. Module `state` parses the states that nodes report, module
+//! `overwrite` finds an overwritten entry in those states, and module `attack` searches for a run with such an entry.
 //!
-//! The other modules draw pictures. `scene` and `draw` show the path of a value, `exchange` shows messages, `logs`
-//! shows node states, `slots` shows jobs on workers, and `lines` shows one request and its reply. They share `canvas`
-//! and `fault`.
+//! The other modules draw pictures: the path of a value (`scene` and `draw`), messages (`exchange`), node states
+//! (`logs`), jobs on workers (`slots`), and one request with its reply (`lines`). Modules `canvas` and `fault` contain
+//! the shared drawing code.
 
 mod attack;
 mod blocks;

@@ -1,4 +1,5 @@
-//! Finds Figure 8 of the Raft paper in the states of a run: a log entry that is committed and later overwritten.
+//! Searches the node states of a run for the scenario in Figure 8 of the Raft paper: a log entry is committed and later
+//! overwritten.
 
 use eddy_bench::history::{Kind, Operation};
 use eddy_bench::simulation::Run;
@@ -16,23 +17,24 @@ pub(super) struct OverwritePicture {
     title: String,
 }
 
-/// An acknowledged write whose log entry is replaced by another write's entry, on the node that committed it.
+/// The loss of an acknowledged write: a node commits the write's log entry, and later replaces that entry with one from
+/// another write.
 pub(super) struct Overwrite {
     index: usize,
     /// The four stages: the entry is appended, a conflicting entry is appended at the same index, the first entry is
     /// committed, and the conflicting entry replaces it.
-    moments: [Moment; 4],
+    stages: [Stage; 4],
 }
 
-struct Moment {
+struct Stage {
     /// The time in microseconds since the history began.
     at_us: i64,
-    /// What happens, in two short lines.
+    /// A description of the stage, in at most two short lines.
     caption: String,
 }
 
-/// A state, with the node that reported it and the time of the report.
-struct Report<'a> {
+/// A node state, with the name of the node and the time at which it was reported.
+struct StateReport<'a> {
     at_us: i64,
     node: &'a str,
     state: State,
@@ -42,9 +44,9 @@ impl OverwritePicture {
     /// Returns the picture as a standalone SVG document. Fails if the run has no overwrite.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let overwrite = Overwrite::find(run).ok_or("no committed entry is overwritten")?;
-        let moments = overwrite.moments.iter().map(|moment| {
-            let (seconds, index) = (moment.seconds(), overwrite.index);
-            let caption = format!("{seconds:.3} s, from index {index}\n{}", moment.caption);
+        let moments = overwrite.stages.iter().map(|stage| {
+            let (seconds, index) = (stage.seconds(), overwrite.index);
+            let caption = format!("{seconds:.3} s, from index {index}\n{}", stage.caption);
             (seconds, caption)
         });
         let logs = Logs {
@@ -61,84 +63,95 @@ impl OverwritePicture {
 impl Overwrite {
     /// Returns the run's overwrite with the lowest log index, if there is one.
     pub fn find(run: &Run) -> Option<Overwrite> {
-        let states: Vec<Report<'_>> = run
+        let reports: Vec<StateReport<'_>> = run
             .states()
             .iter()
             .map(|report| {
-                Some(Report {
+                Some(StateReport {
                     at_us: report.at_us,
                     node: &report.node,
                     state: serde_json::from_str(&report.state).ok()?,
                 })
             })
             .collect::<Option<_>>()?;
-        let commit_indexes = states.iter().filter_map(|report| report.state.committed);
-        (1..=commit_indexes.max()?).find_map(|index| Overwrite::at(index, &states, run))
+        let commit_indexes = reports.iter().filter_map(|report| report.state.committed);
+        (1..=commit_indexes.max()?).find_map(|index| Overwrite::find_at_index(index, &reports, run))
     }
 
-    fn at(index: usize, states: &[Report<'_>], run: &Run) -> Option<Overwrite> {
-        let first_with = |entry: &Entry| {
-            states
+    fn find_at_index(index: usize, reports: &[StateReport<'_>], run: &Run) -> Option<Overwrite> {
+        let first_report_with = |entry: &Entry| {
+            reports
                 .iter()
                 .find(|report| report.state.entry(index) == Some(entry))
         };
-        let position = states
+        let position = reports
             .iter()
             .position(|report| report.state.is_committed(index))?;
-        let committed = &states[position];
-        let entry = committed.state.entry(index)?;
-        let (replaced, conflicting) = states[position..]
+        let commit_report = &reports[position];
+        let entry = commit_report.state.entry(index)?;
+        let (replace_report, conflicting_entry) = reports[position..]
             .iter()
-            .filter(|report| report.node == committed.node)
+            .filter(|report| report.node == commit_report.node)
             .filter_map(|report| Some((report, report.state.entry(index)?)))
             .find(|(_, other)| *other != entry)?;
-        let (appended, conflict_appended) = (first_with(entry)?, first_with(conflicting)?);
-        let completion = run.history().completion(write_of(run, appended)?)?;
-        let is_acknowledged =
-            completion.kind == Kind::Ok && completion.time.as_micros() as i64 >= committed.at_us;
-        let is_in_order =
-            appended.at_us < conflict_appended.at_us && conflict_appended.at_us < committed.at_us;
-        if !is_acknowledged || !is_in_order || write_of(run, conflict_appended).is_none() {
+        let (append_report, conflict_report) = (
+            first_report_with(entry)?,
+            first_report_with(conflicting_entry)?,
+        );
+        let completion = run
+            .history()
+            .completion(triggering_write(run, append_report)?)?;
+        let is_acknowledged = completion.kind == Kind::Ok
+            && completion.time.as_micros() as i64 >= commit_report.at_us;
+        let is_in_order = append_report.at_us < conflict_report.at_us
+            && conflict_report.at_us < commit_report.at_us;
+        if !is_acknowledged || !is_in_order || triggering_write(run, conflict_report).is_none() {
             return None;
         }
-        let moment = |report: &Report<'_>, action: String| Moment {
+        let stage = |report: &StateReport<'_>, action: String| Stage {
             at_us: report.at_us,
             caption: format!("{} {action}", report.node),
         };
-        let (entry, conflicting) = (entry.text(), conflicting.text());
+        let (entry, conflicting_entry) = (entry.text(), conflicting_entry.text());
         Some(Overwrite {
             index,
-            moments: [
-                moment(appended, format!("appends {entry}")),
-                moment(
-                    conflict_appended,
-                    format!("appends {conflicting}\nat the same index"),
+            stages: [
+                stage(append_report, format!("appends {entry}")),
+                stage(
+                    conflict_report,
+                    format!("appends {conflicting_entry}\nat the same index"),
                 ),
-                moment(committed, format!("commits {entry},\nand acknowledges it")),
-                moment(replaced, format!("replaces {entry}\nwith {conflicting}")),
+                stage(
+                    commit_report,
+                    format!("commits {entry},\nand acknowledges it"),
+                ),
+                stage(
+                    replace_report,
+                    format!("replaces {entry}\nwith {conflicting_entry}"),
+                ),
             ],
         })
     }
 
-    /// Returns each moment as a line of text, followed by a line for the log of each node.
-    pub fn lines(&self, run: &Run) -> Vec<String> {
+    /// Formats each stage as a line of text, followed by one line per node with that node's log.
+    pub fn format_lines(&self, run: &Run) -> Vec<String> {
         let mut lines = vec![format!(
             "From index {}. `k=v` writes key k and `k?` reads it. `*` marks an entry that the node has committed.",
             self.index
         )];
-        for moment in &self.moments {
-            let caption = moment.caption.replace('\n', " ");
-            lines.push(format!("{:>6.3} s  {caption}.", moment.seconds()));
+        for stage in &self.stages {
+            let caption = stage.caption.replace('\n', " ");
+            lines.push(format!("{:>6.3} s  {caption}.", stage.seconds()));
             for node in &run.settings().nodes {
-                let log = State::of(run, node, moment.at_us)
-                    .map_or_else(|problem| problem, |state| self.log_of(&state));
+                let log = State::latest(run, node, stage.at_us)
+                    .map_or_else(|problem| problem, |state| self.format_log(&state));
                 lines.push(format!("{:12}{node}  {log}", "").trim_end().to_owned());
             }
         }
         lines
     }
 
-    fn log_of(&self, state: &State) -> String {
+    fn format_log(&self, state: &State) -> String {
         let entries: Vec<String> = state
             .entries_from(self.index)
             .map(|(index, entry)| {
@@ -151,7 +164,7 @@ impl Overwrite {
     }
 }
 
-impl Moment {
+impl Stage {
     fn seconds(&self) -> f64 {
         self.at_us as f64 / 1e6
     }
@@ -160,10 +173,10 @@ impl Moment {
 /// Returns the invocation that caused a node to append an entry, or `None` if that invocation is not a write.
 ///
 /// States do not link entries to operations, so this assumes that the most recent invocation is the cause.
-fn write_of<'a>(run: &'a Run, appended: &Report<'_>) -> Option<&'a Operation> {
+fn triggering_write<'a>(run: &'a Run, append_report: &StateReport<'_>) -> Option<&'a Operation> {
     run.history()
         .iter()
         .filter(|entry| entry.is_client() && entry.kind == Kind::Invoke)
-        .rfind(|invocation| invocation.time.as_micros() as i64 <= appended.at_us)
+        .rfind(|invocation| invocation.time.as_micros() as i64 <= append_report.at_us)
         .filter(|invocation| invocation.f == "write")
 }

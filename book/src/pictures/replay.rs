@@ -16,9 +16,9 @@ use crate::network::Network;
 
 /// The line width of an explanation, in characters. It matches rustfmt's width, because lessons show both explanations
 /// and code.
-const WIDTH: usize = 100;
+const LINE_WIDTH: usize = 100;
 
-/// The width of the time in front of each event of an explanation.
+/// The width of the timestamp column in an explanation, in characters.
 const TIME_WIDTH: usize = 12;
 
 /// Lists the runs of the lesson in `folder`, one per line.
@@ -30,13 +30,19 @@ pub fn list_runs(folder: &Path) -> Result<String, String> {
     let lines: Vec<String> = Spec::read(folder)?
         .runs
         .iter()
-        .map(|run| format!("RUN={:<20} {}", run.name(), scenario(run, &run.step)))
+        .map(|run| {
+            format!(
+                "RUN={:<20} {}",
+                run.name(),
+                describe_scenario(run, &run.step)
+            )
+        })
         .collect();
     Ok(lines.join("\n"))
 }
 
-/// Simulates the run called `name` of the lesson in `folder`, and returns its report. `step` replaces the run's own
-/// step.
+/// Simulates the named run from the lesson in `folder`, and returns its report. If `step` is given, it overrides the
+/// step that the run specifies.
 ///
 /// # Errors
 ///
@@ -52,7 +58,7 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
     })?;
     let step = step.unwrap_or(&lesson_run.step);
     let run = lesson_run.simulate(&challenge, step)?;
-    Ok(Report::of(&challenge, lesson_run, step, &run).to_string())
+    Ok(Report::new(&challenge, lesson_run, step, &run).to_string())
 }
 
 /// The text that a replay prints.
@@ -64,22 +70,33 @@ pub(super) struct Report {
 }
 
 impl Report {
-    pub fn of(challenge: &str, lesson_run: &LessonRun, step: &str, run: &Run) -> Report {
+    pub fn new(challenge: &str, lesson_run: &LessonRun, step: &str, run: &Run) -> Report {
         let table = run.message_table();
-        let mut details = vec![format!("{challenge}, {}", scenario(lesson_run, step))];
-        details.extend(section("Schedule", timeline(lesson_run, &table)));
-        details.extend(section("Metrics", metric_lines(run)));
+        let mut details = vec![format!(
+            "{challenge}, {}",
+            describe_scenario(lesson_run, step)
+        )];
+        details.extend(format_section(
+            "Schedule",
+            schedule_lines(lesson_run, &table),
+        ));
+        details.extend(format_section("Metrics", metric_lines(run)));
         if let Some(overwrite) = Overwrite::find(run) {
-            details.extend(section("Logs", overwrite.lines(run)));
+            details.extend(format_section("Logs", overwrite.format_lines(run)));
         }
 
-        let mut conclusion = moves(run);
+        let mut conclusion = adversary_section(run);
         conclusion.push(format!("Verdict: {}", run.verdict().name()));
         if let Some(anomaly) = Explanation::of(run.results(), run.history(), Some(&table)) {
-            conclusion.push(wrapped(&anomaly.headline(), 0));
-            conclusion.extend(anomaly.lines().iter().map(|line| wrapped(line, TIME_WIDTH)));
+            conclusion.push(wrap_line(&anomaly.headline(), 0));
+            conclusion.extend(
+                anomaly
+                    .lines()
+                    .iter()
+                    .map(|line| wrap_line(line, TIME_WIDTH)),
+            );
         } else if let Some(explanation) = run.results().explanation() {
-            conclusion.extend(explanation.lines().map(|line| wrapped(line, 2)));
+            conclusion.extend(explanation.lines().map(|line| wrap_line(line, 2)));
         }
         Report {
             details: details.join("\n"),
@@ -94,33 +111,33 @@ impl fmt::Display for Report {
     }
 }
 
-/// Breaks a line at spaces to fit [`WIDTH`], and indents the continuation lines.
-fn wrapped(line: &str, indentation: usize) -> String {
+/// Breaks a line at spaces to fit [`LINE_WIDTH`], and indents the continuation lines.
+fn wrap_line(line: &str, indentation: usize) -> String {
     let mut lines = vec![String::new()];
     for word in line.split_inclusive(' ') {
-        let last = lines.last_mut().expect("there is a first line");
-        let is_full = last.chars().count() + word.trim_end().chars().count() > WIDTH;
-        if is_full && !last.trim().is_empty() {
-            last.truncate(last.trim_end().len());
+        let last_line = lines.last_mut().expect("there is a first line");
+        let is_full = last_line.chars().count() + word.trim_end().chars().count() > LINE_WIDTH;
+        if is_full && !last_line.trim().is_empty() {
+            last_line.truncate(last_line.trim_end().len());
             lines.push(format!("{:indentation$}{word}", ""));
         } else {
-            last.push_str(word);
+            last_line.push_str(word);
         }
     }
     lines.join("\n")
 }
 
-fn section(title: &str, rows: Vec<String>) -> Option<String> {
+fn format_section(title: &str, rows: Vec<String>) -> Option<String> {
     (!rows.is_empty()).then(|| format!("\n{title}\n  {}", rows.join("\n  ")))
 }
 
-fn scenario(run: &LessonRun, step: &str) -> String {
+fn describe_scenario(run: &LessonRun, step: &str) -> String {
     let parts = [
         run.nodes.map(|count| match count {
             1 => "1 node".to_owned(),
             _ => format!("{count} nodes"),
         }),
-        // A lesson sets a tiny rate so that only its scheduled requests are sent. Such a rate is not worth printing.
+        // Omit rates below 1. Lessons use such rates to suppress all requests except the scheduled ones.
         run.rate
             .filter(|rate| *rate >= 1.0)
             .map(|rate| format!("{rate} ops/s")),
@@ -136,18 +153,18 @@ fn scenario(run: &LessonRun, step: &str) -> String {
 }
 
 /// Returns the commands of the schedule, with each request followed by its response.
-fn timeline(run: &LessonRun, table: &MessageTable) -> Vec<String> {
+fn schedule_lines(run: &LessonRun, table: &MessageTable) -> Vec<String> {
     run.commands
         .lines()
         .filter_map(|line| serde_json::from_str::<Map<String, Json>>(line).ok())
         .map(|mut command| {
-            let mut take = |field| command.remove(field).unwrap_or_default();
-            let seconds = take("at").as_f64().unwrap_or_default();
-            let (action, node, body) = (take("do"), take("node"), take("body"));
+            let mut take_field = |field| command.remove(field).unwrap_or_default();
+            let seconds = take_field("at").as_f64().unwrap_or_default();
+            let (action, node, body) = (take_field("do"), take_field("node"), take_field("body"));
             let node = node.as_str().unwrap_or_default();
             let event = match action.as_str().unwrap_or_default() {
                 "request" => {
-                    let response = response(table, seconds, node, &body);
+                    let response = find_response(table, seconds, node, &body);
                     let response = response.as_deref().unwrap_or("no response");
                     format!("{node} {body}\n{:15}-> {response}", "")
                 }
@@ -159,8 +176,8 @@ fn timeline(run: &LessonRun, table: &MessageTable) -> Vec<String> {
         .collect()
 }
 
-/// Returns the response to the request that the schedule sent to `node` at this time.
-fn response(table: &MessageTable, seconds: f64, node: &str, body: &Json) -> Option<String> {
+/// Returns the response to the request that the schedule sent to `node` at time `seconds`.
+fn find_response(table: &MessageTable, seconds: f64, node: &str, body: &Json) -> Option<String> {
     let sent_us = (seconds * 1e6) as i64;
     let request = table.rows.iter().find(|row| {
         row.sent_us >= sent_us
@@ -176,10 +193,10 @@ fn response(table: &MessageTable, seconds: f64, node: &str, body: &Json) -> Opti
 }
 
 /// Returns a titled section with the adversary's moves and a trailing blank line, or no lines if there were no moves.
-fn moves(run: &Run) -> Vec<String> {
+fn adversary_section(run: &Run) -> Vec<String> {
     let mut lines: Vec<String> = adversary_moves(run.history())
         .iter()
-        .map(|entry| wrapped(&entry.to_string(), TIME_WIDTH))
+        .map(|entry| wrap_line(&entry.to_string(), TIME_WIDTH))
         .collect();
     if !lines.is_empty() {
         lines.insert(0, "Adversary".to_owned());
@@ -189,8 +206,8 @@ fn moves(run: &Run) -> Vec<String> {
 }
 
 fn metric_lines(run: &Run) -> Vec<String> {
-    metrics::of(run)
+    metrics::compute(run)
         .into_iter()
-        .map(|(name, value)| format!("{name:<24} {}", metrics::rounded(value)))
+        .map(|(name, value)| format!("{name:<24} {}", metrics::format_rounded(value)))
         .collect()
 }

@@ -1,4 +1,4 @@
-//! Extracts from a run the data for a picture of how one value propagates between a few nodes.
+//! Collects the data for a picture that shows how one value propagates between a few nodes.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -10,20 +10,20 @@ use eddy_bench::trace::{EndpointRole, MessageRow, MessageTable, role};
 use serde::Deserialize;
 
 use super::fault::Fault;
-use super::spec::{Follow, Picture};
+use super::spec::{Picture, ValueSelector};
 
 /// The path of a value through the nodes. All times are in microseconds since the client's request arrived.
 pub(super) struct Scene {
-    /// The value.
+    /// The traced value, as text.
     pub value: String,
     pub lanes: Vec<Lane>,
     pub messages: Vec<Message>,
     pub faults: Vec<Fault>,
-    /// The time that the picture covers.
+    /// The time interval that the picture covers.
     pub span: RangeInclusive<i64>,
 }
 
-/// One node's lane.
+/// One node's timeline, which is drawn as a horizontal lane.
 pub(super) struct Lane {
     pub name: String,
     /// A note that appears below the name.
@@ -40,9 +40,9 @@ pub(super) struct Lane {
 pub(super) struct Message {
     pub from: usize,
     pub to: usize,
-    pub sent: i64,
+    pub sent_at: i64,
     /// When the message arrived, or `None` if it never did.
-    pub received: Option<i64>,
+    pub received_at: Option<i64>,
     pub role: Role,
 }
 
@@ -51,29 +51,29 @@ pub(super) struct Message {
 pub(super) enum Role {
     /// The message is unrelated to the value.
     Other,
-    /// The message acknowledges a message that carried the value.
-    Acknowledges,
+    /// The message is a reply to a message that carried the value.
+    Acknowledgement,
     /// The message carries the value.
-    Carries,
+    CarriesValue,
 }
 
 impl Scene {
-    pub fn of(run: &Run, picture: &Picture) -> Result<Scene, String> {
+    pub fn from_run(run: &Run, picture: &Picture) -> Result<Scene, String> {
         let table = run.message_table();
-        let (start, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
+        let (origin_us, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);
         let fields = ValueFields::learn(run.history(), &table, value_kind, values);
         let fields = fields.ok_or("a message is too long to be searched for the value")?;
         let spread = fields.spread(&value);
         let spread = spread.ok_or("no client sent the value")?;
         let rows_with_value = fields.rows_with(&value);
-        let before = -i64::from(picture.before_ms) * 1000;
+        let start_us = -i64::from(picture.before_ms) * 1000;
         let mut scene = Scene {
             value,
             lanes: Vec::new(),
             messages: Vec::new(),
             faults: Vec::new(),
-            span: before..=i64::from(picture.until_ms) * 1000,
+            span: start_us..=i64::from(picture.until_ms) * 1000,
         };
         let mut lane_indexes = BTreeMap::new();
         for (index, text) in picture.lanes.iter().enumerate() {
@@ -84,16 +84,16 @@ impl Scene {
                 .position(|endpoint_name| endpoint_name == name);
             let endpoint = endpoint.ok_or_else(|| format!("there is no node {name}"))?;
             lane_indexes.insert(endpoint, index);
-            let lane = lane(&table, &spread, &rows_with_value, endpoint, start);
+            let lane = build_lane(&table, &spread, &rows_with_value, endpoint, origin_us);
             scene.lanes.push(Lane {
                 name: name.to_owned(),
                 note: note.to_owned(),
                 ..lane
             });
         }
-        scene.add_messages(&table, &rows_with_value, &lane_indexes, start);
+        scene.add_messages(&table, &rows_with_value, &lane_indexes, origin_us);
         let names: Vec<&str> = scene.lanes.iter().map(|lane| &*lane.name).collect();
-        scene.faults = Fault::all(run, &names, start, &scene.span);
+        scene.faults = Fault::overlapping(run, &names, origin_us, &scene.span);
         Ok(scene)
     }
 
@@ -102,37 +102,39 @@ impl Scene {
         table: &MessageTable,
         rows_with_value: &[usize],
         lane_indexes: &BTreeMap<usize, usize>,
-        start: i64,
+        origin_us: i64,
     ) {
-        let ids = rows_with_value.iter().map(|&row| {
+        let value_message_ids = rows_with_value.iter().map(|&row| {
             let row = &table.rows[row];
-            (row.src, row.dest, MessageIds::of(table, row).msg_id)
+            (row.src, row.dest, MessageIds::parse(table, row).msg_id)
         });
-        let ids: Vec<_> = ids.filter(|(_, _, id)| id.is_some()).collect();
-        for (number, row) in table.rows.iter().enumerate() {
+        let value_message_ids: Vec<_> = value_message_ids
+            .filter(|(_, _, id)| id.is_some())
+            .collect();
+        for (row_index, row) in table.rows.iter().enumerate() {
             let (Some(&from), Some(&to)) =
                 (lane_indexes.get(&row.src), lane_indexes.get(&row.dest))
             else {
                 continue;
             };
-            let sent = row.sent_us - start;
-            let received = row.received_us.map(|at| at - start);
-            if sent > *self.span.end() || received.unwrap_or(sent) < *self.span.start() {
+            let sent_at = row.sent_us - origin_us;
+            let received_at = row.received_us.map(|time_us| time_us - origin_us);
+            if sent_at > *self.span.end() || received_at.unwrap_or(sent_at) < *self.span.start() {
                 continue;
             }
-            let request_key = || (row.dest, row.src, MessageIds::of(table, row).in_reply_to);
-            let role = if rows_with_value.binary_search(&number).is_ok() {
-                Role::Carries
-            } else if ids.contains(&request_key()) {
-                Role::Acknowledges
+            let request_key = || (row.dest, row.src, MessageIds::parse(table, row).in_reply_to);
+            let role = if rows_with_value.binary_search(&row_index).is_ok() {
+                Role::CarriesValue
+            } else if value_message_ids.contains(&request_key()) {
+                Role::Acknowledgement
             } else {
                 Role::Other
             };
             self.messages.push(Message {
                 from,
                 to,
-                sent,
-                received,
+                sent_at,
+                received_at,
                 role,
             });
         }
@@ -141,58 +143,59 @@ impl Scene {
     }
 }
 
-/// Finds the value to trace. Returns the time at which the value reached its first node, its kind, and its text.
+/// Finds the value to trace. Returns the time at which the client's request arrived, the kind of the value, and the
+/// value as text.
 fn find_traced_value(
     run: &Run,
     table: &MessageTable,
-    follow: &Follow,
+    selector: &ValueSelector,
 ) -> Result<(i64, ValueKind, String), String> {
-    let from = (follow.from * 1e6) as i64;
+    let earliest_us = (selector.from * 1e6) as i64;
     let requests = table.rows.iter().filter(|row| {
-        row.sent_us >= from
-            && table.endpoints[row.dest] == follow.node
+        row.sent_us >= earliest_us
+            && table.endpoints[row.dest] == selector.node
             && role(&table.endpoints[row.src]) == EndpointRole::Client
     });
     let mut requests = requests.filter_map(|row| {
         let operation = run.history().get(row.operation?)?;
-        let (value_kind, value) = value_of(&operation.value)?;
+        let (value_kind, value) = classify_value(&operation.value)?;
         Some((row.received_us?, value_kind, value))
     });
     requests
         .next()
-        .ok_or_else(|| format!("no client sends {} a value", follow.node))
+        .ok_or_else(|| format!("no client sends {} a value", selector.node))
 }
 
 /// Interprets an operation's value as a key-value pair or as a set element.
-fn value_of(value: &Value) -> Option<(ValueKind, String)> {
+fn classify_value(value: &Value) -> Option<(ValueKind, String)> {
     match value.as_seq() {
         Some([key, value]) => Some((ValueKind::Entries, entry(key, value)?)),
         _ => Some((ValueKind::Elements, element(value)?)),
     }
 }
 
-fn lane(
+fn build_lane(
     table: &MessageTable,
     spread: &Spread<'_>,
     rows_with_value: &[usize],
     endpoint: usize,
-    start: i64,
+    origin_us: i64,
 ) -> Lane {
     let receipt = spread.received.get(&endpoint);
     let rows = rows_with_value.iter().map(|&row| &table.rows[row]);
-    let sent = rows
+    let send_times = rows
         .filter(|row| row.src == endpoint)
-        .map(|row| row.sent_us - start);
+        .map(|row| row.sent_us - origin_us);
     Lane {
         name: String::new(),
         note: String::new(),
-        received_at: receipt.map(|receipt| receipt.at_us - start),
-        forwarded_at: sent.min(),
+        received_at: receipt.map(|receipt| receipt.at_us - origin_us),
+        forwarded_at: send_times.min(),
         is_origin: receipt.is_some_and(|receipt| receipt.row.is_none()),
     }
 }
 
-/// The fields that match a reply to its request.
+/// The IDs that link a reply to its request.
 #[derive(Default, Deserialize)]
 struct MessageIds {
     msg_id: Option<u64>,
@@ -200,7 +203,7 @@ struct MessageIds {
 }
 
 impl MessageIds {
-    fn of(table: &MessageTable, row: &MessageRow) -> MessageIds {
+    fn parse(table: &MessageTable, row: &MessageRow) -> MessageIds {
         serde_json::from_str(table.body(row)).unwrap_or_default()
     }
 }

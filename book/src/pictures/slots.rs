@@ -1,19 +1,19 @@
-//! Draws the jobs on each worker. Each slot is a row, each running job is a bar, and waiting jobs are lines below the
-//! slots.
+//! Draws the jobs on each worker. A worker has a fixed number of slots, and each slot runs one job at a time. A slot is
+//! drawn as a row, a running job as a bar, and a waiting job as a line below the slots.
 
 use std::collections::BTreeMap;
 
 use eddy_bench::simulation::Run;
 use serde::Deserialize;
 
-use super::canvas::{Canvas, END, LANES, LEFT};
+use super::canvas::{Canvas, LANES, LEFT, RIGHT};
 
 /// The total height of a node's slots, in pixels.
 const SLOTS_HEIGHT: f64 = 34.0;
 /// The total height of a node's waiting jobs, in pixels.
 const WAITING_HEIGHT: f64 = 36.0;
 /// The maximum spacing between the lines for waiting jobs, in pixels.
-const MAX_LINE_PITCH: f64 = 5.0;
+const MAX_LINE_SPACING: f64 = 5.0;
 /// Delays up to this many microseconds count as network latency, not as waiting.
 const MAX_TRANSIT_US: i64 = 5_000;
 
@@ -26,9 +26,9 @@ pub(super) struct Slots {
     pub title: String,
     /// The nodes from top to bottom.
     lanes: Vec<String>,
-    /// When the picture begins, in seconds since the history began.
+    /// The start time of the picture, in seconds since the history began.
     from: f64,
-    /// The duration that the picture covers.
+    /// The duration that the picture covers, in milliseconds.
     until_ms: u32,
 }
 
@@ -41,9 +41,9 @@ struct Capacity {
 
 /// A completed job. Times are in microseconds since the start of the picture.
 struct Job {
-    arrived: i64,
-    began: i64,
-    ended: i64,
+    arrival_us: i64,
+    start_us: i64,
+    end_us: i64,
 }
 
 impl Slots {
@@ -51,7 +51,7 @@ impl Slots {
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let span = 0..=i64::from(self.until_ms) * 1000;
         let mut canvas = Canvas::new(self.lanes.len(), span, &self.title);
-        canvas.times();
+        canvas.draw_time_ticks();
         let capacities = capacities(run);
         for (lane, node) in self.lanes.iter().enumerate() {
             let capacity = capacities.get(node);
@@ -61,29 +61,29 @@ impl Slots {
             let y = LANES.across(lane) - 30.0;
             canvas.svg.text("name", (16.0, y + 24.0), node);
             draw_slots(&mut canvas, y, capacity.slots, &jobs);
-            draw_waiting(&mut canvas, y + SLOTS_HEIGHT + 5.0, &jobs);
+            draw_waiting_jobs(&mut canvas, y + SLOTS_HEIGHT + 5.0, &jobs);
         }
-        legend(&mut canvas);
+        draw_legend(&mut canvas);
         Ok(canvas.svg.finish())
     }
 
-    /// Returns the jobs that a node ran, in the order in which they began.
+    /// Returns the jobs that a node ran, ordered by start time.
     fn jobs(&self, run: &Run, node: &str, capacity: Capacity) -> Vec<Job> {
-        let begin = (self.from * 1e6) as i64;
+        let origin_us = (self.from * 1e6) as i64;
         let jobs = run.history().pairs().filter_map(|(request, reply)| {
             let worker = reply?.value.get("worker")?.as_str()?;
             let units = request.value.get("units")?.as_int()?;
-            let [arrived, ended] =
-                [request, reply?].map(|entry| entry.time.as_micros() as i64 - begin);
-            let began = ended - units * capacity.ms_per_unit * 1000;
+            let [arrival_us, end_us] =
+                [request, reply?].map(|entry| entry.time.as_micros() as i64 - origin_us);
+            let start_us = end_us - units * capacity.ms_per_unit * 1000;
             (worker == node).then_some(Job {
-                arrived,
-                began,
-                ended,
+                arrival_us,
+                start_us,
+                end_us,
             })
         });
         let mut jobs: Vec<Job> = jobs.collect();
-        jobs.sort_by_key(|job| job.began);
+        jobs.sort_by_key(|job| job.start_us);
         jobs
     }
 }
@@ -101,21 +101,21 @@ fn capacities(run: &Run) -> BTreeMap<String, Capacity> {
     capacities
 }
 
-/// Draws each job in the slot that was free first.
-fn draw_slots(canvas: &mut Canvas, y: f64, slots: usize, jobs: &[Job]) {
-    let pitch = SLOTS_HEIGHT / slots as f64;
-    let top = |slot: usize| y + pitch * slot as f64;
-    for slot in 0..slots {
-        let to = (END, top(slot) + pitch - 2.0);
+/// Draws each job in the slot that became free earliest.
+fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
+    let slot_height = SLOTS_HEIGHT / slot_count as f64;
+    let top = |slot: usize| y + slot_height * slot as f64;
+    for slot in 0..slot_count {
+        let to = (RIGHT, top(slot) + slot_height - 2.0);
         canvas.svg.rounded_rect("card", (LEFT, top(slot)), to, 2.0);
     }
-    let mut free_at = vec![i64::MIN; slots];
+    let mut free_at = vec![i64::MIN; slot_count];
     for job in jobs {
-        let slot = (0..slots).min_by_key(|&slot| free_at[slot]);
+        let slot = (0..slot_count).min_by_key(|&slot| free_at[slot]);
         let slot = slot.expect("a worker has a slot");
-        free_at[slot] = job.ended;
-        if let Some((from, to)) = visible(canvas, job.began, job.ended) {
-            let to = (to - 1.5, top(slot) + pitch - 2.0);
+        free_at[slot] = job.end_us;
+        if let Some((from, to)) = visible_x_range(canvas, job.start_us, job.end_us) {
+            let to = (to - 1.5, top(slot) + slot_height - 2.0);
             canvas
                 .svg
                 .rounded_rect("request", (from, top(slot)), to, 2.0);
@@ -123,15 +123,15 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slots: usize, jobs: &[Job]) {
     }
 }
 
-/// Draws a line for each job that waits, from its arrival until it begins.
-fn draw_waiting(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
+/// Draws a line for each job that had to wait, from its arrival time to its start time.
+fn draw_waiting_jobs(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
     let mut row_ends: Vec<f64> = Vec::new();
     let mut lines = Vec::new();
-    let mut waiting: Vec<&Job> = jobs.iter().collect();
-    waiting.retain(|job| job.began - job.arrived > MAX_TRANSIT_US);
-    waiting.sort_by_key(|job| job.arrived);
-    for job in waiting {
-        let Some((from, to)) = visible(canvas, job.arrived, job.began) else {
+    let mut waiting_jobs: Vec<&Job> = jobs.iter().collect();
+    waiting_jobs.retain(|job| job.start_us - job.arrival_us > MAX_TRANSIT_US);
+    waiting_jobs.sort_by_key(|job| job.arrival_us);
+    for job in waiting_jobs {
+        let Some((from, to)) = visible_x_range(canvas, job.arrival_us, job.start_us) else {
             continue;
         };
         let free_row = row_ends.iter().position(|&end| end < from);
@@ -140,21 +140,21 @@ fn draw_waiting(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
         row_ends[row] = to + 3.0;
         lines.push((row, from, to));
     }
-    let pitch = MAX_LINE_PITCH.min(WAITING_HEIGHT / row_ends.len().max(1) as f64);
+    let line_spacing = MAX_LINE_SPACING.min(WAITING_HEIGHT / row_ends.len().max(1) as f64);
     for (row, from, to) in lines {
-        let y = y + pitch * row as f64;
+        let y = y + line_spacing * row as f64;
         canvas.svg.line("lost", (from, y), (to, y));
     }
 }
 
 /// Returns the x coordinates of the visible part of an interval, if any.
-fn visible(canvas: &Canvas, from: i64, to: i64) -> Option<(f64, f64)> {
-    let (from, to) = (canvas.x(from).max(LEFT), canvas.x(to).min(END));
+fn visible_x_range(canvas: &Canvas, from: i64, to: i64) -> Option<(f64, f64)> {
+    let (from, to) = (canvas.x(from).max(LEFT), canvas.x(to).min(RIGHT));
     (from < to).then_some((from, to))
 }
 
-fn legend(canvas: &mut Canvas) {
-    let y = canvas.bottom + 42.0;
+fn draw_legend(canvas: &mut Canvas) {
+    let y = canvas.axis_y + 42.0;
     canvas
         .svg
         .rounded_rect("request", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 2.0);

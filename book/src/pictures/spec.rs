@@ -1,4 +1,4 @@
-//! Parses `lesson.toml`, which defines a lesson's runs and its claims about them.
+//! Parses `lesson.toml`, which defines a lesson's runs and the results that the lesson claims for them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -38,10 +38,10 @@ pub(super) struct LessonRun {
     pub step: String,
     /// The verdict that the lesson claims: `valid`, `invalid` or `unknown`.
     expect: String,
-    /// A later step that the lesson claims is valid in the same scenario.
+    /// A later step that is expected to pass in the same scenario.
     fixed_by: Option<String>,
     pub seed: Option<u64>,
-    /// The token that the shrinker printed, which encodes the operations and faults to keep.
+    /// A token from the shrinker. It encodes the operations and faults to keep.
     pub shrunk: Option<String>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,
@@ -49,7 +49,7 @@ pub(super) struct LessonRun {
     pub seconds: Option<u64>,
     /// The number of clients; by default one for each node.
     pub clients: Option<usize>,
-    /// Options of the workload, such as `load`.
+    /// Workload options, such as `load`.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
     /// The lines of a [schedule](eddy_bench::steering).
@@ -60,7 +60,7 @@ pub(super) struct LessonRun {
     pub faults: Vec<String>,
     /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
     pub availability: Option<String>,
-    /// The network model. It defaults to the model of the official tests.
+    /// The network model. It defaults to Maelstrom's model.
     network: Option<Network>,
     /// See [`Claim::says`].
     #[serde(default)]
@@ -79,14 +79,14 @@ pub(super) struct LessonRun {
     pub exchange: Option<Exchange>,
 }
 
-/// What a lesson claims about one step in one scenario.
+/// The expected results of running one step (a node implementation) in one scenario.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Claim {
     pub step: String,
     /// The verdict: `valid`, `invalid` or `unknown`.
     pub expect: String,
-    /// Sentences of the README, with names of metrics in braces.
+    /// README sentences that quote metrics, with the metric names in braces.
     #[serde(default)]
     pub says: Vec<String>,
     /// Strings that the replay must print, in this order.
@@ -94,15 +94,15 @@ pub(super) struct Claim {
     pub prints: Vec<String>,
 }
 
-/// A picture of how a value travels.
+/// A picture of how one value propagates between nodes.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Picture {
     pub file: String,
     /// The picture's alt text.
     pub title: String,
-    pub follow: Follow,
-    /// The nodes, from top to bottom. Text after a name becomes a note below it: `n0 the hub`.
+    pub follow: ValueSelector,
+    /// The nodes, from top to bottom. Any text after the name, as in `n0 the hub`, is drawn as a note below the name.
     pub lanes: Vec<String>,
     /// How long before the client's request the picture begins.
     #[serde(default)]
@@ -111,28 +111,28 @@ pub(super) struct Picture {
     pub until_ms: u32,
 }
 
-/// Selects the value that a picture follows: the first value that a client sends to `node` at or after `from`.
+/// Selects the value to trace in a picture: the first value that a client sends to `node` at or after `from`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Follow {
+pub(super) struct ValueSelector {
     pub node: String,
     /// The time in seconds since the history began.
     pub from: f64,
 }
 
 impl Spec {
-    /// Reads the `lesson.toml` in the folder of a challenge.
+    /// Reads the `lesson.toml` in a challenge's directory.
     pub fn read(folder: &Path) -> Result<Spec, String> {
         let path = folder.join("lesson.toml");
-        let in_file = |problem: String| format!("{}: {problem}", path.display());
-        let text = fs::read_to_string(&path).map_err(|error| in_file(error.to_string()))?;
-        toml::from_str(&text).map_err(|error| in_file(error.to_string()))
+        let with_path = |problem: String| format!("{}: {problem}", path.display());
+        let text = fs::read_to_string(&path).map_err(|error| with_path(error.to_string()))?;
+        toml::from_str(&text).map_err(|error| with_path(error.to_string()))
     }
 
     /// Returns the run with this name, or an error that lists all runs.
     pub fn run(&self, name: &str) -> Result<&LessonRun, String> {
-        let found = self.runs.iter().find(|run| run.name() == name);
-        found.ok_or_else(|| {
+        let run = self.runs.iter().find(|run| run.name() == name);
+        run.ok_or_else(|| {
             let names: Vec<&str> = self.runs.iter().map(LessonRun::name).collect();
             format!(
                 "the lesson has no run {name:?}; it has {}",
@@ -151,7 +151,7 @@ impl LessonRun {
         self.network.unwrap_or(Network::Maelstrom)
     }
 
-    /// Returns one claim for each step that the lesson runs in this scenario, the run's own step first.
+    /// Returns one claim for each step that the lesson runs in this scenario. The claim for `self.step` comes first.
     pub fn claims(&self) -> Vec<Claim> {
         let mut claims = vec![Claim {
             step: self.step.clone(),
@@ -175,13 +175,14 @@ impl LessonRun {
         claims
     }
 
-    /// Simulates this scenario with the nodes of `step`.
+    /// Simulates this scenario with the implementation named `step`.
     pub fn simulate(&self, challenge: &str, step: &str) -> Result<Run, String> {
         let request = self.resolved_request(challenge, step)?;
-        run_simulation(&request.shrunk_to(self.shrunk.as_deref())?)
+        run_simulation(&request.with_shrink_token(self.shrunk.as_deref())?)
     }
 
-    /// Returns the resolved request for this scenario with the nodes of `step`, without shrinking applied.
+    /// Returns the resolved request for this scenario with the implementation named `step`. The shrinker token is not
+    /// applied.
     pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<Resolved, String> {
         let request = RunRequest {
             challenge: challenge.to_owned(),

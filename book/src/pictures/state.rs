@@ -10,7 +10,7 @@ pub(super) struct State {
     term: Option<u64>,
     #[serde(alias = "has")]
     log: Vec<Entry>,
-    /// The number of entries before those in `log`.
+    /// The number of earlier entries that `log` omits.
     #[serde(default)]
     before: usize,
     /// The number of committed entries, or `None` for a node that stores values without a log.
@@ -26,18 +26,18 @@ pub(super) enum Entry {
 }
 
 impl State {
-    /// Returns the node's latest report at or before `at_us`, which is in microseconds since the history began.
-    pub fn of(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
-        let last = run
+    /// Returns the node's latest report at or before `at_us`. The time is in microseconds since the history began.
+    pub fn latest(run: &Run, node: &str, at_us: i64) -> Result<State, String> {
+        let report = run
             .states()
             .iter()
             .rfind(|state| state.node == node && state.at_us <= at_us)
             .ok_or_else(|| format!("{node} has shown no state by then"))?;
-        serde_json::from_str(&last.state)
+        serde_json::from_str(&report.state)
             .map_err(|error| format!("the state of {node} has no log: {error}"))
     }
 
-    /// Returns a text such as `leader in term 3`.
+    /// Formats the role and the term, such as `leader in term 3`.
     pub fn role_in_term(&self) -> String {
         match self.term {
             Some(term) => format!("{} in term {term}", self.role),
@@ -45,11 +45,11 @@ impl State {
         }
     }
 
-    /// Returns the reported entries with their indexes, starting at index `first`.
-    pub fn entries_from(&self, first: usize) -> impl Iterator<Item = (usize, &Entry)> {
+    /// Returns the reported entries with their indexes, starting at `first_index`.
+    pub fn entries_from(&self, first_index: usize) -> impl Iterator<Item = (usize, &Entry)> {
         (self.before + 1..)
             .zip(&self.log)
-            .filter(move |(index, _)| *index >= first)
+            .filter(move |(index, _)| *index >= first_index)
     }
 
     /// Returns the entry at `index`, if the report includes it.
@@ -64,7 +64,7 @@ impl State {
 }
 
 impl Entry {
-    /// Returns the entry's text. Keys are JSON, so their quotes are removed for readability.
+    /// Returns the entry's text. Keys appear in the text as JSON strings, so quotes are removed for readability.
     pub fn text(&self) -> String {
         let (Self::Plain(text) | Self::WithTerm { entry: text, .. }) = self;
         text.replace('"', "")

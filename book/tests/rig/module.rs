@@ -9,15 +9,15 @@ const TARGET: &str = "wasm32-wasip1";
 
 /// Returns the path in `BOOK_MODULE` if it is set, and otherwise builds the module. If the WebAssembly target is not
 /// installed, reports a skip and returns `None`.
-pub fn module() -> Option<PathBuf> {
+pub fn find_or_build() -> Option<PathBuf> {
     if let Some(module) = std::env::var_os("BOOK_MODULE") {
         return Some(module.into());
     }
-    let folder = Command::new("rustc")
+    let output = Command::new("rustc")
         .args(["--print", "target-libdir", "--target", TARGET])
         .output();
-    let folder = folder.expect("rustc is installed").stdout;
-    if !Path::new(String::from_utf8_lossy(&folder).trim()).is_dir() {
+    let target_libdir = output.expect("rustc is installed").stdout;
+    if !Path::new(String::from_utf8_lossy(&target_libdir).trim()).is_dir() {
         skipped(&format!(
             "the book needs WebAssembly: rustup target add {TARGET}"
         ));
@@ -27,7 +27,7 @@ pub fn module() -> Option<PathBuf> {
         .ancestors()
         .find(|folder| folder.join("Cargo.lock").is_file());
     let root = root.expect("the package is in a workspace");
-    // Cargo holds a lock on the tests' target directory, so build in a separate one.
+    // Cargo holds a lock on the tests' target directory, so use a separate directory for this build.
     let target_dir = root.join("target/wasm");
     let mut command = Command::new(env!("CARGO"));
     command

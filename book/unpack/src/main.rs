@@ -1,7 +1,7 @@
 //! `book-unpack`: decompresses LZMA from stdin to stdout.
 //!
-//! Browsers support gzip but not LZMA, and the simulator would be two thirds larger with gzip. Pages therefore load
-//! this 31 KB program first.
+//! The book's simulator is compressed with LZMA, because gzip would make it two-thirds larger. Browsers cannot
+//! decompress LZMA, so each page loads this 31 KB program first.
 
 use std::io::{self, Read, Write};
 

@@ -1,4 +1,5 @@
-//! A lesson's `lesson.toml`: its scenarios, its steps, and the buttons that run them.
+//! Parses the scenarios and steps (node implementations) in a lesson's `lesson.toml`, and renders the buttons that run
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -10,11 +11,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 /// The prefix of every command that replays a scenario.
-const COMMAND: &str = "make lesson-";
+const COMMAND_PREFIX: &str = "make lesson-";
 
-/// The steps and scenarios of one lesson. All references between them are validated during parsing.
+/// The steps and scenarios of one lesson. Parsing validates all cross-references between steps and scenarios.
 #[derive(Default, Deserialize)]
-pub struct Script {
+pub struct LessonSpec {
     #[serde(skip)]
     challenge: String,
     #[serde(default, rename = "step")]
@@ -27,7 +28,7 @@ pub struct Script {
 #[serde(deny_unknown_fields)]
 struct Step {
     name: String,
-    /// The heading of the step's section. A step that appears only in an exercise has none.
+    /// The heading of the step's section. It is `None` if the step appears only in an exercise.
     #[serde(skip_serializing)]
     heading: Option<String>,
     /// The scenario that demonstrates the step.
@@ -44,7 +45,7 @@ struct Run {
     step: String,
     expect: Option<String>,
     fixed_by: Option<String>,
-    /// Claims about other steps in this scenario.
+    /// The expected verdicts for other steps in this scenario.
     #[serde(default, rename(deserialize = "variant"))]
     variants: Vec<Variant>,
     #[serde(flatten, skip_serializing)]
@@ -90,8 +91,8 @@ impl Run {
         self.name.as_deref().unwrap_or(&self.step)
     }
 
-    /// Returns the verdict that the lesson claims for `step` in this scenario, if it claims one.
-    fn verdict_of(&self, step: &str) -> Option<&str> {
+    /// Returns the expected verdict for `step` in this scenario, if the lesson specifies one.
+    fn expected_verdict(&self, step: &str) -> Option<&str> {
         if step == self.step {
             self.expect.as_deref()
         } else if let Some(variant) = self.variants.iter().find(|variant| variant.step == step) {
@@ -103,7 +104,7 @@ impl Run {
 
     fn button(&self, step: &str, label: &str) -> Markup {
         html! {
-            button.run type="button" data-run=(self.name()) data-step=(step) data-expect=[self.verdict_of(step)]
+            button.run type="button" data-run=(self.name()) data-step=(step) data-expect=[self.expected_verdict(step)]
                 title={ "Run step " (step) " in scenario " (self.name()) } { (label) }
         }
     }
@@ -122,55 +123,54 @@ impl Command<'_> {
         self.run.button(self.step, &self.label)
     }
 
-    /// Returns a link that opens the lesson with the scenario, from a page in the same directory.
+    /// Returns a link that opens the lesson and runs the scenario. The link is relative to the lesson's directory.
     pub(super) fn link(self) -> Markup {
         html! { a href={ "index.html?run=" (self.run.name()) "&step=" (self.step) } { (self.label) } }
     }
 }
 
-impl Script {
-    /// Reads the `lesson.toml` of a challenge. A challenge without one has no steps and no scenarios.
-    pub fn read(repository: &Path, challenge: &str) -> Result<Script> {
+impl LessonSpec {
+    /// Reads the `lesson.toml` of a challenge. If the file does not exist, the result has no steps and no scenarios.
+    pub fn read(repository: &Path, challenge: &str) -> Result<LessonSpec> {
         let file = repository.join(format!("challenges/{challenge}/lesson.toml"));
         let text = if file.exists() {
             fs::read_to_string(&file)?
         } else {
             String::new()
         };
-        Script::parse(challenge, &text).with_context(|| format!("{}", file.display()))
+        LessonSpec::parse(challenge, &text).with_context(|| format!("{}", file.display()))
     }
 
     /// Parses a `lesson.toml`. Fails if it is malformed, or refers to a step or run that it does not define.
-    pub(super) fn parse(challenge: &str, text: &str) -> Result<Script> {
-        let script = Script {
+    pub(super) fn parse(challenge: &str, text: &str) -> Result<LessonSpec> {
+        let spec = LessonSpec {
             challenge: challenge.to_owned(),
             ..toml::from_str(text)?
         };
         let mut names = BTreeSet::new();
-        for run in &script.runs {
+        for run in &spec.runs {
             ensure!(
                 names.insert(run.name()),
                 "two runs are named {}",
                 run.name()
             );
             for step in run.fixed_by.iter().chain([&run.step]) {
-                script
-                    .step(step)
+                spec.step(step)
                     .with_context(|| format!("run {}", run.name()))?;
             }
         }
-        for step in &script.steps {
-            let run = script
+        for step in &spec.steps {
+            let run = spec
                 .run(&step.run)
                 .with_context(|| format!("step {}", step.name))?;
             ensure!(
-                run.verdict_of(&step.name).is_some(),
+                run.expected_verdict(&step.name).is_some(),
                 "run {} expects no verdict for step {}: set `expect` or `fixed-by`, or add a variant",
                 step.run,
                 step.name
             );
         }
-        Ok(script)
+        Ok(spec)
     }
 
     /// Returns the number of steps.
@@ -178,8 +178,8 @@ impl Script {
         self.steps.len()
     }
 
-    /// Returns the data for the page's scripts, in the shape of `About` in `lesson.js`.
-    pub fn about(&self) -> Json {
+    /// Returns the data for the page's scripts, in the format of the `About` type in `lesson.js`.
+    pub fn page_data(&self) -> Json {
         let runs: BTreeMap<&str, Json> = self
             .runs
             .iter()
@@ -188,7 +188,7 @@ impl Script {
         json!({ "challenge": self.challenge, "steps": self.steps, "runs": runs })
     }
 
-    /// Returns the button of the step that has this heading, if there is one.
+    /// Returns the button for the step with this heading, or `None` if no step has the heading.
     pub(super) fn heading_button(&self, heading: &str) -> Option<Markup> {
         let step = self
             .steps
@@ -204,7 +204,10 @@ impl Script {
     /// Fails unless the heading of every step occurs exactly once among `headings`.
     pub(super) fn check_headings(&self, headings: &[String]) -> Result<()> {
         for heading in self.steps.iter().filter_map(|step| step.heading.as_ref()) {
-            let count = headings.iter().filter(|found| *found == heading).count();
+            let count = headings
+                .iter()
+                .filter(|candidate| *candidate == heading)
+                .count();
             ensure!(
                 count == 1,
                 "lesson.toml names the heading {heading:?}, which occurs {count} times instead of once"
@@ -213,9 +216,13 @@ impl Script {
         Ok(())
     }
 
-    /// Parses inline code. Returns `None` if the code does not replay a scenario.
-    pub(super) fn command(&self, code: &str, starts_sentence: bool) -> Result<Option<Command<'_>>> {
-        let Some(arguments) = code.strip_prefix(COMMAND) else {
+    /// Parses inline code as a `make lesson-NAME` command. Returns `None` if the code is not such a command.
+    pub(super) fn parse_command(
+        &self,
+        code: &str,
+        starts_sentence: bool,
+    ) -> Result<Option<Command<'_>>> {
+        let Some(arguments) = code.strip_prefix(COMMAND_PREFIX) else {
             return Ok(None);
         };
         let words: Vec<&str> = arguments.split([' ', '=']).collect();
@@ -223,7 +230,7 @@ impl Script {
             [lesson, "RUN", run] if lesson == self.challenge => (run, None),
             [lesson, "RUN", run, "STEP", step] if lesson == self.challenge => (run, Some(step)),
             _ => bail!(
-                "expected `{COMMAND}{} RUN=name`, optionally with `STEP=name`",
+                "expected `{COMMAND_PREFIX}{} RUN=name`, optionally with `STEP=name`",
                 self.challenge
             ),
         };

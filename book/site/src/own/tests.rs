@@ -21,13 +21,13 @@ fn repository() -> &'static Path {
 }
 
 #[test]
-fn official_test_becomes_a_simulator_request() {
-    let tests = tests(repository(), "broadcast").unwrap();
+fn official_test_is_converted_to_a_simulator_request() {
+    let tests = official_tests(repository(), "broadcast").unwrap();
     let names: Vec<&str> = tests.iter().map(|test| &*test.name).collect();
     assert_eq!(names, ["3a", "3b", "3c", "3d", "3e"]);
-    let question = json!(tests[3].question);
+    let request = json!(tests[3].question);
     assert_eq!(
-        question,
+        request,
         json!({"nodes": 25, "seconds": 20, "rate": 100, "latency_ms": 100})
     );
     assert_eq!(tests[3].targets["msgs_per_op"], 30.0);
@@ -35,29 +35,29 @@ fn official_test_becomes_a_simulator_request() {
 }
 
 #[test]
-fn concurrency_is_resolved_and_other_options_go_to_the_workload() {
-    let tests = tests(repository(), "txn-rw-register").unwrap();
-    let question = json!(tests[1].question);
-    assert_eq!(question["concurrency"], 4);
+fn request_includes_concurrency_and_workload_options() {
+    let tests = official_tests(repository(), "txn-rw-register").unwrap();
+    let request = json!(tests[1].question);
+    assert_eq!(request["concurrency"], 4);
     assert_eq!(
-        question["options"],
+        request["options"],
         json!({"consistency-models": "read-uncommitted"})
     );
 }
 
 #[test]
 fn every_challenge_has_a_task_and_hints() {
-    for (name, protocol) in TASKS {
-        let [task, requirements] = task(repository(), protocol).unwrap();
+    for (name, protocol) in CHALLENGES {
+        let [task, requirements] = read_protocol(repository(), protocol).unwrap();
         assert!(task.contains("| request | reply |"), "{task}");
         assert!(!requirements.contains("eddy test"), "{requirements}");
         let lesson = repository().join("challenges").join(name).join("README.md");
-        let hints = hints(&fs::read_to_string(lesson).unwrap());
+        let hints = extract_hints(&fs::read_to_string(lesson).unwrap());
         assert!(!hints.is_empty(), "{name}");
     }
 }
 
-/// Returns a command that runs the nodes of a solution, or `None` if Node.js or the npm packages are missing.
+/// Returns a command that executes a JavaScript solution's nodes, or `None` if Node.js or the npm packages are missing.
 fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     let folder = repository().join("book/own");
     let has_node = Command::new("node").arg("--version").output().is_ok();
@@ -74,52 +74,52 @@ fn solution_command(name: &str, options: &[&str]) -> Option<Command> {
     Some(command)
 }
 
-/// Runs a solution in the simulator, as its page does, and returns the response.
-fn simulate(name: &str, question: &Json) -> Option<Json> {
-    let mut node = solution_command(name, &[])?
+/// Runs a solution in the simulator the same way as the editor page does, and returns the response.
+fn simulate(name: &str, request: &Json) -> Option<Json> {
+    let mut node_process = solution_command(name, &[])?
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut input = node.stdin.take().unwrap();
-    let mut output = BufReader::new(node.stdout.take().unwrap()).lines();
+    let mut input = node_process.stdin.take().unwrap();
+    let mut output = BufReader::new(node_process.stdout.take().unwrap()).lines();
     let mut conversation = Conversation::default();
-    let mut response = conversation.handle_line(&question.to_string());
+    let mut response = conversation.handle_line(&request.to_string());
     while response.starts_with("{\"at\"") {
         writeln!(input, "{response}").unwrap();
         response = conversation.handle_line(&output.next().unwrap().unwrap());
     }
     drop(input);
-    assert!(node.wait().unwrap().success());
+    assert!(node_process.wait().unwrap().success());
     Some(serde_json::from_str(&response).unwrap())
 }
 
 #[test]
-fn solutions_in_javascript_pass_the_official_tests() {
-    for (name, _) in TASKS {
-        for test in tests(repository(), name).unwrap() {
-            let mut question = json!(test.question);
-            let rate = question["rate"].as_u64().unwrap_or(5);
-            let seconds = question["seconds"].as_u64().unwrap();
-            question["seconds"] = seconds.min(MAX_OPERATIONS / rate).into();
-            question["challenge"] = name.into();
-            (question["own"], question["brief"]) = (true.into(), true.into());
-            let Some(answer) = simulate(name, &question) else {
+fn javascript_solutions_pass_the_official_tests() {
+    for (name, _) in CHALLENGES {
+        for test in official_tests(repository(), name).unwrap() {
+            let mut request = json!(test.question);
+            let rate = request["rate"].as_u64().unwrap_or(5);
+            let seconds = request["seconds"].as_u64().unwrap();
+            request["seconds"] = seconds.min(MAX_OPERATIONS / rate).into();
+            request["challenge"] = name.into();
+            (request["own"], request["brief"]) = (true.into(), true.into());
+            let Some(response) = simulate(name, &request) else {
                 return;
             };
             let mut context = test.name.clone();
-            write!(context, ": {}", answer["explanation"]).unwrap();
-            assert_eq!(answer["verdict"], "valid", "{context}");
+            write!(context, ": {}", response["explanation"]).unwrap();
+            assert_eq!(response["verdict"], "valid", "{context}");
             let metric = |name: &str| {
-                let metrics = answer["figures"].as_array().unwrap();
-                let found = metrics.iter().find(|metric| metric["name"] == name);
-                found.and_then(|metric| metric["value"].as_f64()).unwrap()
+                let metrics = response["figures"].as_array().unwrap();
+                let entry = metrics.iter().find(|metric| metric["name"] == name);
+                entry.and_then(|metric| metric["value"].as_f64()).unwrap()
             };
             if let Some(&limit) = test.targets.get("msgs_per_op") {
                 assert!(metric("messages-per-op") < limit, "{}", test.name);
                 let latencies = [("median", "median"), ("max", "max")];
-                for (target, part) in latencies {
-                    let measured = metric(&format!("stable-latency-{part}-ms"));
+                for (target, statistic) in latencies {
+                    let measured = metric(&format!("stable-latency-{statistic}-ms"));
                     assert!(
                         measured < test.targets[target],
                         "{}: {measured} ms",
@@ -133,9 +133,9 @@ fn solutions_in_javascript_pass_the_official_tests() {
 
 #[test]
 fn run_with_javascript_nodes_is_deterministic() {
-    let question =
+    let request =
         json!({"challenge": "broadcast", "own": true, "seed": 5, "faults": ["partition", "kill"]});
-    let runs = [(); 2].map(|()| simulate("broadcast", &question));
+    let runs = [(); 2].map(|()| simulate("broadcast", &request));
     if let [Some(a), Some(b)] = runs {
         assert!(a["bodies"].as_array().unwrap().len() > 100);
         assert!(a == b, "the same request gives the same response");

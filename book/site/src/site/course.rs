@@ -2,13 +2,13 @@
 
 use maud::{Markup, html};
 
-use crate::lesson::Rendered;
+use crate::lesson::RenderedMarkdown;
 
 /// The path of lesson 0, which has no cluster view.
-pub const BASICS: &str = "docs/basics.md";
+pub const BASICS_PATH: &str = "docs/basics.md";
 
-/// The introduction on the index page and in its link preview.
-pub const PITCH: &str = "Each lesson starts with a program that fails and ends with one that survives. \
+/// The introductory text for the index page and for link previews.
+pub const TAGLINE: &str = "Each lesson starts with a program that fails and ends with one that survives. \
     The cluster runs in your browser, so you can partition it, crash its nodes and see what the checker finds.";
 
 /// The part of the course that a lesson belongs to.
@@ -16,25 +16,27 @@ pub const PITCH: &str = "Each lesson starts with a program that fails and ends w
 enum Part {
     /// A lesson that solves the Fly.io challenges with these numbers.
     Official(&'static [&'static str]),
+    /// A lesson on another Maelstrom workload.
     Maelstrom,
     /// An unnumbered companion to the preceding Maelstrom lesson.
     FurtherReading,
+    /// A lesson on a workload that only Eddy provides.
     Eddy,
 }
 
 /// A lesson's place in the course.
-pub struct Entry {
-    /// The name of its directory in `challenges/`.
+pub struct LessonEntry {
+    /// The name of the lesson's directory in `challenges/`.
     pub name: &'static str,
     part: Part,
 }
 
-const fn entry(name: &'static str, part: Part) -> Entry {
-    Entry { name, part }
+const fn entry(name: &'static str, part: Part) -> LessonEntry {
+    LessonEntry { name, part }
 }
 
 /// The lessons in reading order, as in the README's table.
-pub const LESSONS: [Entry; 14] = [
+pub const LESSONS: [LessonEntry; 14] = [
     entry("echo", Part::Official(&["1"])),
     entry("unique-ids", Part::Official(&["2"])),
     entry("broadcast", Part::Official(&["3a", "3b", "3c", "3d", "3e"])),
@@ -53,12 +55,12 @@ pub const LESSONS: [Entry; 14] = [
 
 /// A lesson's card on the index page.
 pub struct Card {
-    pub entry: &'static Entry,
-    pub text: Rendered,
-    pub steps: usize,
+    pub entry: &'static LessonEntry,
+    pub lesson: RenderedMarkdown,
+    pub step_count: usize,
 }
 
-/// The addresses of the other pages that the index links to.
+/// The URLs of the other pages that the index links to.
 pub struct Links {
     pub basics: String,
     pub glossary: String,
@@ -67,20 +69,20 @@ pub struct Links {
 
 /// Returns the navigation links of lesson 0. `root` is the relative path from that page to the site's root.
 pub fn basics_nav(root: &str, links: &Links) -> Markup {
-    let first = LESSONS[0].name;
+    let first_lesson = LESSONS[0].name;
     html! {
         b { "lesson 0" }
         a href=(links.glossary) { "glossary" }
-        span.others { a.after href={ (root) "challenges/" (first) "/index.html" } { (first) } }
+        span.others { a.after href={ (root) "challenges/" (first_lesson) "/index.html" } { (first_lesson) } }
     }
 }
 
 /// Returns the content of the index page.
-pub fn index(cards: &[Card], links: &Links) -> Markup {
+pub fn render_index(cards: &[Card], links: &Links) -> Markup {
     html! {
         header.hero {
             h1 { "Distributed systems that run while you read" }
-            p.question { (PITCH) }
+            p.question { (TAGLINE) }
             p { a #start href=(links.basics) { "Start with lesson 0" } }
             p {
                 "The lessons solve Fly.io's Gossip Glomers challenges and every other Maelstrom workload in Rust. You can "
@@ -103,19 +105,20 @@ pub fn index(cards: &[Card], links: &Links) -> Markup {
     }
 }
 
-/// Returns the cards of the parts that `is_shown` selects, numbered by their place in the whole course.
+/// Renders the card of each lesson whose `Part` satisfies `is_shown`. Cards are numbered by their position in the whole
+/// course.
 fn lesson_list(cards: &[Card], is_shown: impl Fn(Part) -> bool) -> Markup {
     let is_companion = |card: &&Card| card.entry.part == Part::FurtherReading;
-    let numbered = cards
+    let numbered_cards = cards
         .iter()
         .enumerate()
         .filter(|(_, card)| !is_companion(card))
         .zip(1..);
     html! {
         ol.lessons {
-            @for ((at, card), number) in numbered {
+            @for ((index, card), number) in numbered_cards {
                 @if is_shown(card.entry.part) {
-                    (card.render(number, cards.get(at + 1).filter(is_companion)))
+                    (card.render(number, cards.get(index + 1).filter(is_companion)))
                 }
             }
         }
@@ -124,17 +127,17 @@ fn lesson_list(cards: &[Card], is_shown: impl Fn(Part) -> bool) -> Markup {
 
 impl Card {
     fn render(&self, number: usize, companion: Option<&Card>) -> Markup {
-        let Entry { name, part } = self.entry;
+        let LessonEntry { name, part } = self.entry;
         html! {
             li value=(number) data-lesson=(name) {
                 a.lesson href={ "challenges/" (name) "/index.html" } {
-                    @if let Some(picture) = &self.text.picture {
+                    @if let Some(picture) = &self.lesson.first_image {
                         img src={ "challenges/" (name) "/" (picture) } alt="" loading="lazy";
                     }
-                    b { span.number { (number) } span.title { (self.text.title) } }
-                    span { (self.text.intro) }
+                    b { span.number { (number) } span.title { (self.lesson.title) } }
+                    span { (self.lesson.intro) }
                 }
-                p.progress { progress max=(self.steps) value="0" aria-label="Steps that you have run" {} output {} }
+                p.progress { progress max=(self.step_count) value="0" aria-label="Steps that you have run" {} output {} }
                 @if let Part::Official(challenges) = part {
                     p.tasks {
                         "Write your own:"
@@ -144,7 +147,7 @@ impl Card {
                     }
                 }
                 @if let Some(companion) = companion {
-                    p { "Further reading: " a href={ "challenges/" (companion.entry.name) "/index.html" } { (companion.text.title) } }
+                    p { "Further reading: " a href={ "challenges/" (companion.entry.name) "/index.html" } { (companion.lesson.title) } }
                 }
             }
         }
