@@ -1,9 +1,10 @@
-//! Delta intervals, with which two nodes track each other's logs without listing every origin.
+//! Delta intervals let two nodes track each other's logs without listing every origin (publishing node) in each
+//! message.
 //!
 //! A node numbers the changes to its logs as *versions*. A message covers the changes since a version that the receiver
-//! should already hold in full. The receiver reports the latest version that it does hold in full, which becomes the
-//! base of later messages. The size of a message therefore depends on what has changed, not on the number of nodes.
-//! This follows Almeida, Shoker and Baquero, "Delta state replicated data types" (2018), section 6.
+//! should already hold in full. The receiver reports the latest version that it actually holds in full. That version is
+//! the *base* for later messages. The size of a message therefore depends on what has changed, not on the number of
+//! nodes. This follows Almeida, Shoker and Baquero, "Delta state replicated data types" (2018), section 6.
 //!
 //! A base is valid only until either node restarts. The first message after a restart begins at version 0, so it covers
 //! everything.
@@ -36,25 +37,25 @@ impl From<Interval> for (u64, u64) {
 
 /// Tracks how much of this node's logs a peer holds.
 #[derive(Debug, Default)]
-pub(crate) struct Outgoing {
+pub(crate) struct SendState {
     /// The latest version that the peer has acknowledged in full.
-    pub(crate) acked: u64,
-    /// The version that the peer holds in full once all messages to it have arrived.
-    pub(crate) sent: u64,
-    /// The peer needs nothing from this node up to this version, which is beyond `sent`. The peer either sent those
-    /// items or receives them by another route. Those items need not be scanned again.
-    pub(crate) held: u64,
-    /// Items beyond `acked` that the peer has sent or has reported holding.
-    pub(crate) reported: Vector,
-    /// Items beyond `sent` that are in flight to the peer.
-    pub(crate) in_transit: Vector,
+    pub(crate) acked_version: u64,
+    /// The version that the peer will hold in full once all in-flight messages have arrived.
+    pub(crate) sent_version: u64,
+    /// A cached version, later than `sent_version`, up to which there is nothing to send to the peer. The peer either
+    /// sent those items itself or receives them by another route, so they need not be scanned again.
+    pub(crate) scanned_version: u64,
+    /// Items newer than version `acked_version` that the peer is known to hold, because it sent or listed them.
+    pub(crate) reported_items: Vector,
+    /// Items newer than version `sent_version` that are in flight to the peer.
+    pub(crate) in_flight: Vector,
     /// Whether a direct send from an origin to the peer may have been lost.
     pub(crate) direct_may_be_lost: bool,
 }
 
-impl Outgoing {
+impl SendState {
     /// Creates the state for a restarted peer, which holds nothing.
-    pub(crate) fn of_restarted_peer() -> Self {
+    pub(crate) fn for_restarted_peer() -> Self {
         Self {
             direct_may_be_lost: true,
             ..Self::default()
@@ -64,55 +65,56 @@ impl Outgoing {
     /// Records that the peer holds everything up to a version.
     pub(crate) fn acknowledge<T: Item>(&mut self, acked_version: u64, logs: &Logs<T>) {
         let acked_version = acked_version.min(logs.version());
-        if acked_version > self.acked {
-            self.acked = acked_version;
-            self.sent = self.sent.max(acked_version);
-            if !self.reported.is_empty() {
-                let is_beyond = |origin, upto| {
-                    logs.upto(origin) < upto || logs.changed_at(origin) > acked_version
+        if acked_version > self.acked_version {
+            self.acked_version = acked_version;
+            self.sent_version = self.sent_version.max(acked_version);
+            if !self.reported_items.is_empty() {
+                let is_unacked = |origin, upto| {
+                    logs.upto(origin) < upto || logs.last_changed_version(origin) > acked_version
                 };
-                self.reported.retain(is_beyond);
+                self.reported_items.retain(is_unacked);
             }
         }
     }
 
-    /// Records that the peer may lack everything that it has not acknowledged.
+    /// Assumes that all unacknowledged items were lost, so that they are sent again.
     pub(crate) fn rewind(&mut self) {
-        self.sent = self.acked;
-        self.held = 0;
-        self.in_transit = Vector::default();
+        self.sent_version = self.acked_version;
+        self.scanned_version = 0;
+        self.in_flight = Vector::default();
         self.direct_may_be_lost = true;
     }
 
-    /// Records that `seen` is the latest version that the peer holds in full. The version can decrease if a late
-    /// message from this node's previous incarnation made the peer discard its state.
-    pub(crate) fn rewind_to(&mut self, seen: u64) {
-        self.acked = self.acked.min(seen);
+    /// Rewinds to `peer_version`, the latest version that the peer holds in full. That version can be lower than
+    /// `acked_version`: a delayed message from before this node's restart makes the peer discard its state.
+    pub(crate) fn rewind_to(&mut self, peer_version: u64) {
+        self.acked_version = self.acked_version.min(peer_version);
         self.rewind();
     }
 
     /// Records that everything up to a version is in flight.
-    pub(crate) fn complete(&mut self, version: u64) {
-        self.sent = version;
-        self.in_transit = Vector::default();
+    pub(crate) fn mark_all_sent(&mut self, version: u64) {
+        self.sent_version = version;
+        self.in_flight = Vector::default();
         self.direct_may_be_lost = false;
     }
 }
 
 /// Tracks how much of a peer's logs this node holds.
 #[derive(Debug, Default)]
-pub(crate) struct Incoming {
-    /// The peer's version that this node holds in full.
+pub(crate) struct ReceiveState {
+    /// The latest version of the peer's logs that this node holds in full.
     pub(crate) base: u64,
     /// Whether the peer has sent a message that covers everything it holds.
     pub(crate) has_reported_logs: bool,
-    /// Messages that start beyond the base, or that list items that this node lacks.
+    /// Messages whose interval starts after `base`, or that list items that this node is still missing.
     gaps: Vec<Gap>,
     /// Whether the peer's latest message refers to an earlier incarnation of this node.
-    mismatched: bool,
+    has_incarnation_mismatch: bool,
 }
 
-/// A message that cannot advance the base yet, because some of its items, or earlier ones, are missing.
+/// A message that cannot advance the base yet, because this node is missing some of the message's items or earlier
+/// items.
 #[derive(Debug)]
 struct Gap {
     versions: Interval,
@@ -120,10 +122,11 @@ struct Gap {
     items: Vec<(Origin, u64)>,
 }
 
-/// The maximum number of gaps tracked per peer. Further gaps are repaired together with the tracked ones.
+/// The maximum number of gaps tracked per peer. Excess gaps are dropped. Repairing the tracked gaps repairs the dropped
+/// ones too.
 const MAX_GAPS: usize = 64;
 
-impl Incoming {
+impl ReceiveState {
     /// Records a message that covers `versions` and carries or lists `items`.
     pub(crate) fn record_message<T: Item>(
         &mut self,
@@ -137,12 +140,12 @@ impl Incoming {
     }
 
     /// Records out-of-order items from a message that has no version interval.
-    pub(crate) fn record_early(&mut self, items: Vec<(Origin, u64)>) {
+    pub(crate) fn record_out_of_order(&mut self, items: Vec<(Origin, u64)>) {
         let versions = Interval::default();
         self.gaps.push(Gap { versions, items });
     }
 
-    /// Drops the gaps that are closed, and raises the base.
+    /// Removes the gaps that have been filled, and advances the base.
     pub(crate) fn close_gaps<T: Item>(&mut self, logs: &Logs<T>) {
         let is_held = |&(origin, upto): &(Origin, u64)| logs.upto(origin) >= upto;
         if self.gaps.len() > MAX_GAPS {
@@ -163,16 +166,16 @@ impl Incoming {
     }
 
     /// Records whether the peer's latest message refers to an earlier incarnation of this node.
-    pub(crate) fn set_mismatched(&mut self, mismatched: bool) {
-        self.mismatched = mismatched;
+    pub(crate) fn set_incarnation_mismatch(&mut self, has_incarnation_mismatch: bool) {
+        self.has_incarnation_mismatch = has_incarnation_mismatch;
     }
 
     /// Returns whether this node lacks something that the peer holds.
     pub(crate) fn has_gaps(&self) -> bool {
-        self.mismatched || !self.gaps.is_empty()
+        self.has_incarnation_mismatch || !self.gaps.is_empty()
     }
 
-    /// Returns the origins of the items in which there may be gaps.
+    /// Returns the origins whose items may be missing.
     pub(crate) fn origins_with_gaps(&self) -> impl Iterator<Item = Origin> {
         let items = self.gaps.iter().flat_map(|gap| &gap.items);
         items.map(|(origin, _)| *origin)
@@ -188,7 +191,7 @@ mod tests {
         incarnation: 9,
     };
 
-    fn logs(count: i64) -> Logs<i64> {
+    fn logs_with_items(count: i64) -> Logs<i64> {
         let mut logs = Logs::new(2);
         for item in 0..count {
             logs.push(ORIGIN, item);
@@ -201,37 +204,37 @@ mod tests {
     }
 
     #[test]
-    fn base_advances_once_the_intervals_before_have_arrived() {
-        let mut incoming = Incoming::default();
-        incoming.record_message(versions(10, 20), vec![], &logs(0));
+    fn base_advances_once_earlier_intervals_arrive() {
+        let mut incoming = ReceiveState::default();
+        incoming.record_message(versions(10, 20), vec![], &logs_with_items(0));
         assert!(incoming.has_gaps());
         assert_eq!(incoming.base, 0, "versions 1 to 10 are missing");
-        incoming.record_message(versions(0, 12), vec![], &logs(0));
+        incoming.record_message(versions(0, 12), vec![], &logs_with_items(0));
         assert!(!incoming.has_gaps());
         assert_eq!(incoming.base, 20);
     }
 
     #[test]
-    fn base_advances_once_the_items_of_the_interval_are_held() {
-        let mut incoming = Incoming::default();
-        incoming.record_message(versions(0, 5), vec![(ORIGIN, 2)], &logs(1));
+    fn base_advances_once_listed_items_arrive() {
+        let mut incoming = ReceiveState::default();
+        incoming.record_message(versions(0, 5), vec![(ORIGIN, 2)], &logs_with_items(1));
         assert_eq!(incoming.base, 0);
         assert_eq!(incoming.origins_with_gaps().count(), 1);
-        incoming.close_gaps(&logs(2));
+        incoming.close_gaps(&logs_with_items(2));
         assert_eq!((incoming.base, incoming.has_gaps()), (5, false));
     }
 
     #[test]
-    fn ack_prunes_reported_items_that_it_covers() {
-        let mut outgoing = Outgoing::default();
-        outgoing.reported.raise(ORIGIN, 3);
-        outgoing.acknowledge(2, &logs(3));
+    fn ack_prunes_covered_items() {
+        let mut outgoing = SendState::default();
+        outgoing.reported_items.raise(ORIGIN, 3);
+        outgoing.acknowledge(2, &logs_with_items(3));
         assert_eq!(
-            outgoing.reported.get(ORIGIN),
+            outgoing.reported_items.get(ORIGIN),
             3,
             "version 3 is not acknowledged"
         );
-        outgoing.acknowledge(3, &logs(3));
-        assert!(outgoing.reported.is_empty());
+        outgoing.acknowledge(3, &logs_with_items(3));
+        assert!(outgoing.reported_items.is_empty());
     }
 }

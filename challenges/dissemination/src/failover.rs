@@ -1,46 +1,47 @@
-//! Failover: a peer that does not answer is suspected, probed, and replaced if it was the hub.
+//! Failure detection and failover. An unresponsive peer is suspected and probed periodically. If that peer was this
+//! node's hub (the center of the star), this node chooses a new hub.
 //!
-//! A *question* is a message that requests an immediate answer. A peer that ignores a message and two questions is
-//! suspected until it confirms a message.
+//! A *probe* is a message that requests an immediate answer. A peer that fails to confirm a message and two probes is
+//! suspected until it confirms a message again.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::gossip::Wants;
-use crate::link::{State, Suspicion};
+use crate::gossip::ExpectedReply;
+use crate::link::{PeerState, Suspicion};
 use crate::log::Item;
-use crate::star::{Star, is_due};
+use crate::star::{StarNode, is_due};
 
 /// How long a confirmation counts as evidence that the hub is reachable.
 const CONFIRMATION_VALID_FOR: Duration = Duration::from_secs(2);
 
-impl<T: Item> Star<T> {
-    /// Suspects a peer until it answers.
+impl<T: Item> StarNode<T> {
+    /// Marks a peer as suspected until it answers.
     pub(crate) fn suspect(&mut self, peer: usize, now: Instant) {
         let previous_hub = self.hub();
         let link = &mut self.links[peer];
-        link.ask_at = None;
-        link.state = State::Suspected(Suspicion::new(now));
+        link.repair_request_at = None;
+        link.state = PeerState::Suspected(Suspicion::new(now));
         self.choose_hub();
-        self.note_topology_change();
+        self.record_topology_change();
         if peer == previous_hub {
             self.follow_next_hub(now);
         }
     }
 
-    /// Replaces a lost hub with the next candidate. That candidate may be lost too, so the number of candidates
-    /// contacted at once doubles with each hub lost in a row.
+    /// Replaces an unreachable hub with the next candidate. That candidate may be unreachable too, so the number of
+    /// candidates probed at once doubles with each consecutive failure.
     fn follow_next_hub(&mut self, now: Instant) {
-        let count = 1 << self.hubs_lost.min(10);
-        self.hubs_lost += 1;
+        let probe_count = 1 << self.consecutive_hub_failures.min(10);
+        self.consecutive_hub_failures += 1;
         let candidates = self.groups.candidates(self.me);
         let candidates = candidates.filter(|&peer| !self.links[peer].is_suspected());
-        let candidates: Vec<usize> = candidates.take(count).collect();
+        let candidates: Vec<usize> = candidates.take(probe_count).collect();
         for candidate in candidates {
-            if !self.links[candidate].has_open_question() {
-                self.links[candidate].state = State::Questioned;
-                self.send_question(candidate, now);
+            if !self.links[candidate].has_unanswered_probe() {
+                self.links[candidate].state = PeerState::Probing;
+                self.send_probe(candidate, now);
             }
         }
         self.discard_timetable();
@@ -50,51 +51,56 @@ impl<T: Item> Star<T> {
     /// Switches to a preferred hub that has become reachable again, and notifies the previous hub.
     pub(crate) fn change_hub(&mut self, previous_hub: usize, now: Instant) {
         self.uplink.waiting_since = now.checked_sub(self.assumed_wait_after_reconnect());
-        self.send_news(self.hub(), Wants::Confirmation, now);
+        self.send_missing_items(self.hub(), ExpectedReply::Confirmation, now);
         if previous_hub != self.me {
             self.send_state(previous_hub, now);
         }
         self.discard_timetable();
     }
 
-    /// Checks that this node's hub is alive when a lower-ranked node claims to be a hub or to follow this node. The
-    /// sender cannot reach this node's hub, so the hub may be down.
-    pub(crate) fn check_hub(&mut self, from: usize, now: Instant) {
+    /// Probes this node's hub if the sender, a lower-ranked node, reports being a hub itself or using this node as its
+    /// hub. Either report means that the sender cannot reach this node's hub, so the hub may be down.
+    pub(crate) fn probe_hub_if_peer_failed_over(&mut self, from: usize, now: Instant) {
         let hub = self.hub();
         let sender_hub = self.hub_of(from);
         let in_same_group = |a, b| self.groups.in_same_group(a, b);
-        let is_hub =
+        let sender_is_hub =
             sender_hub == from || in_same_group(from, self.me) && !in_same_group(sender_hub, from);
-        let is_rival = is_hub && self.groups.precedes(hub, from) && hub != self.me;
+        let sender_is_rival_hub =
+            sender_is_hub && self.groups.precedes(hub, from) && hub != self.me;
         // In a large cluster, a node sends so rarely that it may be slow to notice a dead hub. A peer that has already
-        // noticed follows the hub's successor.
-        let is_successor = self.groups.are_multiple() && sender_hub == self.me && !self.is_hub();
+        // noticed switches to the next candidate, which may be this node.
+        let sender_failed_over_to_me =
+            self.groups.has_multiple_groups() && sender_hub == self.me && !self.is_hub();
         let link = &self.links[hub];
-        let valid_until = link.confirmed.map(|at| at + CONFIRMATION_VALID_FOR);
-        if (is_rival || is_successor)
-            && valid_until.is_none_or(|until| until < now)
-            && !link.has_open_question()
+        let valid_until = link
+            .last_confirmed_at
+            .map(|confirmed_at| confirmed_at + CONFIRMATION_VALID_FOR);
+        if (sender_is_rival_hub || sender_failed_over_to_me)
+            && valid_until.is_none_or(|expiry| expiry < now)
+            && !link.has_unanswered_probe()
         {
-            self.send_news(hub, Wants::Answer, now);
+            self.send_missing_items(hub, ExpectedReply::Answer, now);
         }
     }
 
     /// Probes a suspected peer, if a probe is due.
-    pub(crate) fn probe(&mut self, peer: usize, now: Instant) {
-        if !is_due(self.probe_at(peer), now) {
+    pub(crate) fn probe_suspect_if_due(&mut self, peer: usize, now: Instant) {
+        if !is_due(self.next_suspect_probe_at(peer), now) {
             return;
         }
-        self.send_question(peer, now);
+        self.send_probe(peer, now);
         let link = &mut self.links[peer];
-        if let State::Suspected(suspicion) = link.state {
-            link.state = State::Suspected(suspicion.probed(now));
+        if let PeerState::Suspected(suspicion) = link.state {
+            link.state = PeerState::Suspected(suspicion.with_next_probe(now));
         }
     }
 
-    /// Returns the time of the next probe. A node probes the suspected nodes that it would serve. It also probes its
-    /// hub's hub, which other nodes can evidently reach. A hub also probes all preceding nodes in its group, and the
-    /// root probes all preceding nodes in every group.
-    pub(crate) fn probe_at(&self, peer: usize) -> Option<Instant> {
+    /// Returns the time at which to probe a suspected peer, or `None` if this node does not probe that peer. A node
+    /// probes the peers for which it would act as the hub. It also probes its hub's hub, which other nodes can
+    /// evidently reach. A hub also probes all higher-ranked nodes in its group, and the root hub probes the
+    /// higher-ranked nodes of every group.
+    pub(crate) fn next_suspect_probe_at(&self, peer: usize) -> Option<Instant> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();
         let should_probe = if self.groups.precedes(peer, self.me) {
@@ -105,6 +111,6 @@ impl<T: Item> Star<T> {
         } else {
             self.is_responsible_for(peer)
         };
-        should_probe.then_some(suspicion.probe_at)
+        should_probe.then_some(suspicion.next_probe_at)
     }
 }

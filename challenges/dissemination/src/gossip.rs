@@ -9,53 +9,53 @@ use crate::vector::Vector;
 /// A message from one node to another. Embed it in a node's requests as `Gossip(Gossip<T>)`, in an
 /// enum that is tagged with `type` and renamed to snake case.
 ///
-/// A message with a head covers every change to the sender's logs in an interval of versions, so the receiver can
-/// detect missing items immediately. The sender therefore does not need to remember individual messages to repair a
-/// loss.
+/// A message with a header (the `head` field) covers every change to the sender's logs in an interval of versions, so
+/// the receiver can detect missing items immediately. The sender therefore does not need to remember individual
+/// messages to repair a loss.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Gossip<T> {
-    /// The items, by origin.
+    /// The items that this message carries, grouped by origin.
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
     pub(crate) news: Vec<Run<T>>,
-    /// The state of the sender and of the link. It is omitted when items are sent directly, either from their origin to
-    /// all nodes or from their group's hub to all other hubs.
+    /// The header, with the state of the sender and of the link. It is omitted when items are sent directly, either
+    /// from their origin to all nodes or from their group's hub to all other hubs.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) head: Option<Head>,
+    pub(crate) head: Option<Header>,
 }
 
 #[cfg(test)]
 impl<T> Gossip<T> {
     /// Returns the number of items.
-    pub(crate) fn len(&self) -> usize {
+    pub(crate) fn item_count(&self) -> usize {
         self.news.iter().map(|run| run.items.len()).sum()
     }
 }
 
-/// The part of a message that keeps a link reliable.
+/// The header of a message. It carries the state for loss detection, acknowledgement and timing.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Head {
+pub(crate) struct Header {
     /// The versions of the sender's logs that this message covers, or `None` if it does not describe the logs.
-    /// Everything that the sender gained in this interval is in `news`, is listed in `have`, or came from the receiver.
+    /// Every item that the sender added in this interval is in `news`, is listed in `have`, or came from the receiver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) versions: Option<Interval>,
-    /// Items that the sender holds and that this message does not carry.
+    /// Items that the sender holds but does not include in this message.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub(crate) have: Vector,
     /// The latest version of the receiver's logs that the sender holds in full.
     pub(crate) seen: u64,
-    /// What the sender expects in return.
+    /// The reply that the sender expects.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) wants: Wants,
-    /// The hub that the sender follows; the sender itself if it is a hub.
+    pub(crate) wants: ExpectedReply,
+    /// The sender's current hub (the center of its star), which may be the sender itself.
     pub(crate) hub: usize,
-    /// The milliseconds that the oldest item of this message has waited at the sender.
+    /// How long the oldest item in this message waited at the sender, in milliseconds.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) waited: u64,
-    /// The incarnation of the sender, which distinguishes a restarted node from its predecessor.
+    /// The sender's incarnation number, which changes every time the node restarts.
     pub(crate) incarnation: u32,
-    /// The incarnation of the receiver that `seen` and `echo` refer to; `None` if the sender has
-    /// heard nothing from the receiver.
+    /// The receiver's incarnation number, as known to the sender. Both `seen` and `echo` refer to this incarnation. It
+    /// is `None` if the sender has not heard from the receiver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) peer: Option<u32>,
     /// The send timestamp, in milliseconds since the sender started.
@@ -63,27 +63,28 @@ pub(crate) struct Head {
     /// The latest timestamp that the sender got from the receiver, and the milliseconds since it arrived.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) echo: Option<(u64, u64)>,
-    /// The milliseconds until the sender's next round is sent, if one is announced.
+    /// The time until the sender's next round (its periodic batch) in milliseconds, if the sender announces one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next: Option<u64>,
-    /// How many milliseconds before a round the sender, as a group's hub, sends the group's items to other hubs. Items
-    /// must reach the sender before then.
+    /// The lead time of a group's hub, in milliseconds. The hub sends its group's items to the other hubs this long
+    /// before each round, so items must reach the hub by then.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) lead: u64,
-    /// The hubs that follow the sender, but only for groups in which a node other than the first acts as a hub.
+    /// The hubs of every group that has failed over, meaning that a node other than its first acts as a hub. Only hubs
+    /// that follow the sender are listed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hubs: Vec<usize>,
 }
 
-/// What the sender of a message expects in return.
+/// The kind of reply that the sender of a message expects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Wants {
+pub(crate) enum ExpectedReply {
     #[default]
     Nothing,
     /// A confirmation, which can be piggybacked on a later message.
     Confirmation,
-    /// An immediate answer that contains everything the sender lacks.
+    /// An immediate answer with every item that the sender is missing.
     Answer,
 }
 

@@ -1,19 +1,21 @@
-//! Choosing a hub without coordination.
+//! Chooses this node's hub, the center of its star, without coordination. A node *follows* its hub, and a hub *serves*
+//! its followers by sending them periodic batches, called rounds.
 //!
-//! The hub is the first reachable node of the group. Every node decides for itself which nodes are reachable (see
-//! [`crate::failover`]), so nodes that can reach each other soon agree, on both sides of a partition. A group's hub in
-//! turn follows the first reachable hub of another group. The hub that follows no other hub is the *root*.
+//! The hub is the first reachable node in this node's group. Every node decides for itself which nodes are reachable
+//! (see [`crate::failover`]), and nodes that can reach each other soon agree on a hub, even during a partition. A
+//! group's hub in turn follows the first reachable hub of another group. The hub that follows no other hub is the
+//! *root*.
 //!
 //! If nodes disagree about reachability, a hub can itself follow a hub, which joins two stars. All nodes are totally
-//! ordered. A node follows either a preceding node or a *bridge*: a peer that can reach a preceding node that the
-//! follower cannot. Hubs therefore never form a cycle.
+//! ordered. A node normally follows a preceding node. If it cannot reach any, it may follow a *bridge*: a later node
+//! that can still reach one of them. Hubs therefore never form a cycle.
 
 use crate::log::Item;
-use crate::star::{Level, Star};
+use crate::star::{Level, StarNode};
 
-impl<T: Item> Star<T> {
+impl<T: Item> StarNode<T> {
     /// Returns the hub that this node follows. A node is its own hub if it can reach neither a preceding node nor a
-    /// bridge to one.
+    /// bridge.
     pub(crate) fn hub(&self) -> usize {
         self.hub
     }
@@ -21,24 +23,25 @@ impl<T: Item> Star<T> {
     /// Chooses the hub again after this node's view of its peers has changed.
     pub(crate) fn choose_hub(&mut self) {
         let is_reachable = |&peer: &usize| !self.links[peer].is_suspected();
-        let bridge = || self.links.used().find(|&peer| self.is_bridge(peer));
+        let find_bridge = || self.links.used_peers().find(|&peer| self.is_bridge(peer));
         let preceding_node = self.groups.candidates(self.me).find(is_reachable);
-        let hub = preceding_node.or_else(bridge).unwrap_or(self.me);
+        let hub = preceding_node.or_else(find_bridge).unwrap_or(self.me);
         if hub == self.hub {
             return;
         }
         let was_hub = self.is_hub();
         self.hub = hub;
         if self.is_hub() && !was_hub {
-            // Send only later items directly. Other hubs get the older items through this node's own hub.
-            self.exchange.sent = self.logs.version();
+            // This node has just become a hub. From now on it sends new items directly to the other hubs, which get the
+            // older items through this node's own hub.
+            self.exchange.sent_version = self.logs.version();
         }
-        let direct_upto = self.logs.direct(self.origin);
+        let direct_upto = self.logs.direct_upto(self.origin);
         if hub != self.me && direct_upto > 0 {
             // Do not resend this node's items to the new hub: they have already been sent directly to every node.
             self.links[hub]
                 .outgoing
-                .in_transit
+                .in_flight
                 .raise(self.origin, direct_upto);
         }
     }
@@ -48,13 +51,14 @@ impl<T: Item> Star<T> {
         self.hub == self.me || !self.groups.in_same_group(self.hub, self.me)
     }
 
-    /// Returns whether this node is a hub that follows the hub of another group.
-    pub(crate) fn is_group_hub(&self) -> bool {
-        self.groups.are_multiple() && self.is_hub() && self.hub != self.me
+    /// Returns whether this node is a hub other than the root, so that it follows the hub of another group.
+    pub(crate) fn is_non_root_hub(&self) -> bool {
+        self.groups.has_multiple_groups() && self.is_hub() && self.hub != self.me
     }
 
-    /// Returns whether the peer is a bridge. A bridge comes after this node, and follows a hub that precedes this node
-    /// and that this node suspects. It must have reported that hub since the suspicion began.
+    /// Returns whether the peer is a bridge. A bridge comes after this node in the order, but its hub comes before this
+    /// node. This node must suspect that hub, and the bridge must have reported following the hub after the suspicion
+    /// began.
     fn is_bridge(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let hub = self.hub_of(peer);
@@ -69,33 +73,36 @@ impl<T: Item> Star<T> {
         })
     }
 
-    /// Records a change in reachability or in which hub a node follows. This can affect every peer's timers.
-    pub(crate) fn note_topology_change(&mut self) {
+    /// Records that a peer's reachability or some node's hub has changed. Such a change can affect the timers of every
+    /// link.
+    pub(crate) fn record_topology_change(&mut self) {
         self.timers.invalidate_all();
         self.has_new_neighbors = true;
         self.group_rounds.idle_at_version = None;
         self.hub_rounds.idle_at_version = None;
     }
 
-    /// Returns the peers that this node's rounds of a level go to.
-    pub(crate) fn served(&self, level: Level) -> Box<dyn Iterator<Item = usize> + '_> {
-        let serves = move |peer: &usize| *peer != self.me && self.serves(*peer);
+    /// Returns the peers to which this node sends rounds at the given level.
+    pub(crate) fn served_peers(&self, level: Level) -> Box<dyn Iterator<Item = usize> + '_> {
+        let is_served = move |peer: &usize| *peer != self.me && self.serves(*peer);
         // A node that is not a hub serves only the peers that have reported following it.
-        let known_peers = self.links.used();
+        let known_peers = self.links.used_peers();
         let known_peers = known_peers.filter(move |&peer| self.level_of(peer) == level);
         match level {
-            Level::Group if self.is_hub() => Box::new(self.groups.members(self.me).filter(serves)),
+            Level::Group if self.is_hub() => {
+                Box::new(self.groups.members(self.me).filter(is_served))
+            }
             Level::Hubs if self.hub == self.me => {
                 let known_peers = known_peers.filter(move |&peer| !self.groups.is_first(peer));
-                let firsts = self.groups.firsts();
-                let other_hubs = firsts.filter(move |&peer| self.level_of(peer) == level);
-                Box::new(other_hubs.chain(known_peers).filter(serves))
+                let first_nodes = self.groups.first_nodes();
+                let other_hubs = first_nodes.filter(move |&peer| self.level_of(peer) == level);
+                Box::new(other_hubs.chain(known_peers).filter(is_served))
             }
-            _ => Box::new(known_peers.filter(serves)),
+            _ => Box::new(known_peers.filter(is_served)),
         }
     }
 
-    /// Returns whether this node's rounds go to the peer.
+    /// Returns whether this node sends its rounds to the peer.
     pub(crate) fn serves(&self, peer: usize) -> bool {
         !self.links[peer].is_suspected() && self.is_responsible_for(peer)
     }
@@ -106,7 +113,7 @@ impl<T: Item> Star<T> {
     }
 
     /// Returns whether this node would serve the peer if the peer were reachable. A node serves its followers. A hub
-    /// also serves peers that may not have noticed yet that their own hub is lost.
+    /// also serves peers that may not have noticed yet that their own hub is unreachable.
     pub(crate) fn is_responsible_for(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let hub = self.hub_of(peer);

@@ -1,9 +1,8 @@
 //! Reliable broadcast: delivers every published item to all other nodes, in batches over a star topology.
 //!
 //! Broadcast, g-set, pn-counter and the transactional registers share this crate. A node
-//! [publishes](Dissemination::publish) items; every other node receives each of them once, in the
-//! order of its origin, despite loss, duplication, reordering, partitions, and crashes of other
-//! nodes.
+//! [publishes](Dissemination::publish) items; every other node receives each of them once, in the order in which that
+//! node published them, despite loss, duplication, reordering, partitions, and crashes of other nodes.
 //!
 //! ```no_run
 //! use dissemination::{Dissemination, Gossip, Windows};
@@ -13,7 +12,7 @@
 //! #[serde(rename_all = "snake_case")]
 //! enum Request { Add { element: i64 }, Gossip(Gossip<i64>) }
 //!
-//! struct Set { spread: Dissemination<i64> }
+//! struct Set { dissemination: Dissemination<i64> }
 //!
 //! impl Node for Set {
 //!     type Request = Request;
@@ -22,11 +21,11 @@
 //!     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Value>> {
 //!         match request {
 //!             Request::Add { element } => {
-//!                 self.spread.publish(element);
+//!                 self.dissemination.publish(element);
 //!                 Ok(Some(serde_json::json!({ "type": "add_ok" })))
 //!             }
 //!             Request::Gossip(gossip) => {
-//!                 for (_origin, _element) in self.spread.handle(cx.sender(), gossip) {
+//!                 for (_origin, _element) in self.dissemination.handle(cx.sender(), gossip) {
 //!                     // Add the element to the set.
 //!                 }
 //!                 Ok(None)
@@ -35,35 +34,37 @@
 //!     }
 //!
 //!     async fn background(&self, cx: &Context) {
-//!         self.spread.run(cx).await;
+//!         self.dissemination.run(cx).await;
 //!     }
 //! }
 //!
 //! fn main() -> std::process::ExitCode {
-//!     run(|cx| Set { spread: Dissemination::new(cx, Windows::balanced()) })
+//!     run(|cx| Set { dissemination: Dissemination::new(cx, Windows::balanced()) })
 //! }
 //! ```
 //!
 //! # How it works
 //!
-//! * An origin numbers its items, and every node keeps every origin's log. A [`Vector`], with one number per origin,
-//!   therefore describes what a node holds.
+//! * Each publishing node, or *origin*, numbers its items, and every node keeps a copy of every origin's log. A
+//!   [`Vector`], with one number per origin, therefore describes what a node holds.
 //! * A node also numbers the changes to its logs as *versions*. A message between two nodes describes what has
-//!   changed since a version that both hold.
-//! * Items travel over a star: up to a *hub*, and down from it in *rounds*. A round is sent as soon as there is
-//!   something to send, but at least [`Windows::round`] after the previous round.
-//! * The hub announces its next round, and nodes time their messages to arrive just before it.
+//!   changed since a version that both nodes hold.
+//! * Items travel over a star. Each node sends its items to a central node, the *hub*, which forwards them to all nodes
+//!   in batches called *rounds*. A round is sent as soon as there is something to send, but at least [`Windows::round`]
+//!   after the previous round.
+//! * The hub announces the time of its next round, and nodes schedule their messages to arrive just before that time.
 //! * Every message states which versions it covers, and echoes the receiver's latest timestamp. The echo confirms
-//!   all messages up to that timestamp. The versions reveal losses, and a node requests the missing items.
+//!   all messages up to that timestamp. A gap in the versions reveals a lost message, and the receiver then requests
+//!   the missing items.
 //! * When a link goes idle, one final confirmation is sent. In a cluster with several groups, that confirmation
 //!   requests an answer from the hub, so that a dead hub is detected.
-//! * A node that cannot reach the hub follows the next node in the list.
+//! * A node that cannot reach the hub uses the next node in the cluster's node list as its hub.
 //! * A cluster of more than 64 nodes is divided into groups, each with its own hub. The hubs exchange the items
 //!   that their groups have published.
 //!
 //! # Modules
 //!
-//! Each module uses only those before it in this list:
+//! Each module depends only on the modules listed before it:
 //!
 //! 1. Data: `vector` (version vectors), `log` (runs of items), `logs` (a node's storage), `delta` (delta intervals),
 //!    `gossip` (the message).
@@ -106,17 +107,16 @@ pub use gossip::Gossip;
 pub use log::{Item, Run};
 pub use vector::{Origin, Vector};
 
-use star::Star;
+use star::StarNode;
 
 /// How long items may be delayed for batching.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Windows {
-    /// The time between two rounds of a hub, and the longest time that an item waits. An item
-    /// reaches all nodes within this time and two hops, and in a cluster of more than 64 nodes within
-    /// three hops. A round costs one message per node.
+    /// The interval between a hub's rounds, which is also the maximum batching delay. An item reaches all nodes within
+    /// this time plus two hops, or three hops in a cluster of more than 64 nodes. A round costs one message per node.
     pub round: Duration,
     /// If set, a node sends its items directly to all other nodes after this delay. Items then take one hop, at the
-    /// cost of one message per item and node, and rounds only repair losses.
+    /// cost of one message per item per node, and rounds only repair losses.
     pub direct: Option<Duration>,
 }
 
@@ -136,8 +136,8 @@ impl Windows {
     }
 
     /// Returns windows that use few messages to deliver within 600 ms, at 100 ms per hop. With rounds every 385 ms and
-    /// two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling delays. A
-    /// shorter one costs 0.2% more messages per millisecond.
+    /// two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling delays.
+    /// Each millisecond less would cost 0.2% more messages.
     pub const fn balanced() -> Self {
         Self::every(Duration::from_millis(385))
     }
@@ -151,11 +151,11 @@ impl Windows {
     }
 }
 
-/// One node's part in the delivery of items to all nodes.
+/// One node's instance of the reliable broadcast protocol.
 pub struct Dissemination<T: Item> {
     cx: Context,
-    star: RefCell<Star<T>>,
-    changed: Notify,
+    state: RefCell<StarNode<T>>,
+    state_changed: Notify,
 }
 
 impl<T: Item> Dissemination<T> {
@@ -164,77 +164,77 @@ impl<T: Item> Dissemination<T> {
         let nodes = cx.nodes();
         let me = node_index(nodes, cx.id()).expect("a node is in the list of nodes");
         let incarnation = cx.rng().random();
-        let star = Star::new(me, nodes.len(), incarnation, windows, Instant::now());
+        let state = StarNode::new(me, nodes.len(), incarnation, windows, Instant::now());
         Self {
             cx: cx.clone(),
-            star: RefCell::new(star),
-            changed: Notify::new(),
+            state: RefCell::new(state),
+            state_changed: Notify::new(),
         }
     }
 
     /// Publishes an item to all other nodes.
     ///
-    /// Returns at once. The item is stored on this node only, and is lost if the node is killed
-    /// before it is sent.
+    /// Returns immediately. The item is stored on this node only, and is lost if the node is killed before sending it.
     pub fn publish(&self, item: T) {
-        self.star.borrow_mut().publish(item, Instant::now());
-        self.changed.notify_one();
+        self.state.borrow_mut().publish(item, Instant::now());
+        self.state_changed.notify_one();
     }
 
     /// Handles a message from another node, and returns the new items. Each item is returned once, in the order in
-    /// which its origin published it. Items published by this incarnation are never returned.
+    /// which its origin published it. Items that this node has published since it last started are never returned.
     ///
     /// A message whose sender is not a node is ignored.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
-        let mut star = self.star.borrow_mut();
+        let mut state = self.state.borrow_mut();
         let from = node_index(self.cx.nodes(), sender);
-        let Some(from) = from.filter(|&from| from != star.me) else {
+        let Some(from) = from.filter(|&from| from != state.me) else {
             return Vec::new();
         };
-        let new_items = star.receive(from, gossip, Instant::now());
-        self.changed.notify_one();
+        let new_items = state.receive(from, gossip, Instant::now());
+        self.state_changed.notify_one();
         new_items
     }
 
-    /// Sends messages when they are due. This is the node's `background`; it never returns.
+    /// Sends messages when they are due. Call this from the node's `background` method. It never returns.
     pub async fn run(&self, cx: &Context) {
         loop {
-            let outgoing = self.star.borrow_mut().act(Instant::now());
+            let outgoing = self.state.borrow_mut().poll_outgoing(Instant::now());
             for (peer, gossip) in outgoing {
                 cx.send(&cx.nodes()[peer], &gossip);
             }
-            let wake_at = self.star.borrow().wake_at();
+            let deadline = self.state.borrow().next_deadline();
             tokio::select! {
                 biased;
-                () = self.changed.notified() => {}
-                () = sleep_until_deadline(wake_at) => {}
+                () = self.state_changed.notified() => {}
+                () = sleep_until_deadline(deadline) => {}
             }
         }
     }
 
     /// Returns the origin of this node's items in its current incarnation.
     pub fn origin(&self) -> Origin {
-        self.star.borrow().origin
+        self.state.borrow().origin
     }
 
     /// Returns how much of every origin's log this node holds.
     pub fn vector(&self) -> Vector {
-        self.star.borrow().logs.vector()
+        self.state.borrow().logs.vector()
     }
 }
 
-/// Returns the index of a node in the list. A name usually ends with its index, so that index is tried first.
+/// Returns the index of the named node in `nodes`. A name such as `n3` usually contains the index, so that position is
+/// checked first.
 fn node_index(nodes: &[NodeId], name: &str) -> Option<usize> {
     let has_name = |index: &usize| nodes.get(*index).is_some_and(|node| **node == *name);
     let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());
-    let guess = digits.parse().ok().filter(has_name);
-    guess.or_else(|| nodes.iter().position(|node| **node == *name))
+    let index_from_name = digits.parse().ok().filter(has_name);
+    index_from_name.or_else(|| nodes.iter().position(|node| **node == *name))
 }
 
-/// Sleeps until `at`, or forever if it is `None`.
-async fn sleep_until_deadline(at: Option<Instant>) {
-    match at {
-        Some(at) => sleep_until(at).await,
+/// Sleeps until `deadline`, or forever if it is `None`.
+async fn sleep_until_deadline(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => sleep_until(deadline).await,
         None => std::future::pending().await,
     }
 }

@@ -1,4 +1,4 @@
-//! A node's state about its peers.
+//! The state that a node keeps for its link to each peer.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -6,60 +6,60 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::delta::{Incoming, Outgoing};
-use crate::gossip::Head;
+use crate::delta::{ReceiveState, SendState};
+use crate::gossip::Header;
 use crate::rtt::Rtt;
 
-/// One peer, as seen from this node.
+/// The state of the link to one peer.
 #[derive(Default)]
 pub(crate) struct Link {
-    /// The incarnation of the peer that sent the latest message.
+    /// The peer's incarnation number, from its latest message. It changes when the peer restarts.
     pub(crate) incarnation: Option<u32>,
     /// How much of this node's logs the peer holds, and vice versa.
-    pub(crate) outgoing: Outgoing,
-    pub(crate) incoming: Incoming,
-    /// The version of this node's logs when the peer was last sent a message.
+    pub(crate) outgoing: SendState,
+    pub(crate) incoming: ReceiveState,
+    /// The version of this node's logs at the time of the last message to the peer.
     pub(crate) last_sent_version: u64,
-    /// The hub that the peer follows, and when the peer last reported it.
+    /// The peer's hub, and the time at which the peer last reported its hub.
     pub(crate) hub: Option<usize>,
     pub(crate) hub_reported_at: Option<Instant>,
     pub(crate) rtt: Rtt,
     /// The peer's latest timestamp, and when it arrived.
-    pub(crate) stamp_received: Option<(u64, Instant)>,
+    pub(crate) last_received_timestamp: Option<(u64, Instant)>,
     /// The latest timestamp sent to the peer, or 0 if there is none.
-    pub(crate) stamp_sent: u64,
+    pub(crate) last_sent_timestamp: u64,
     /// The latest timestamp whose round-trip time has been measured.
-    stamp_measured: u64,
+    last_measured_timestamp: u64,
     /// Messages to the peer that are not confirmed yet.
-    pub(crate) unconfirmed: Option<Unconfirmed>,
+    pub(crate) unconfirmed: Option<UnconfirmedMessages>,
     /// Messages from the peer that this node has not confirmed yet.
-    pub(crate) owed: Option<OwedConfirmation>,
-    /// Whether the peer waits for an answer.
-    pub(crate) answer_owed: bool,
+    pub(crate) owed_confirmation: Option<OwedConfirmation>,
+    /// Whether the peer is waiting for an immediate answer.
+    pub(crate) is_answer_owed: bool,
     /// When to request missing items from the peer.
-    pub(crate) ask_at: Option<Instant>,
-    /// The last time the peer confirmed something, so that both directions worked.
-    pub(crate) confirmed: Option<Instant>,
-    pub(crate) state: State,
+    pub(crate) repair_request_at: Option<Instant>,
+    /// The time of the peer's latest confirmation. A confirmation proves that the link works in both directions.
+    pub(crate) last_confirmed_at: Option<Instant>,
+    pub(crate) state: PeerState,
 }
 
-/// The links to all peers. A link without any state takes no memory, since a node of a large
-/// cluster exchanges messages with few of the others.
+/// The links to all peers. Links are allocated lazily, because a node in a large cluster exchanges messages with only a
+/// few peers.
 #[derive(Default)]
 pub(crate) struct Links {
-    used: BTreeMap<usize, Link>,
-    unused: Link,
+    by_peer: BTreeMap<usize, Link>,
+    default_link: Link,
 }
 
 impl Links {
     /// Returns the link to a peer, if it has been used.
     pub(crate) fn get_used_mut(&mut self, peer: usize) -> Option<&mut Link> {
-        self.used.get_mut(&peer)
+        self.by_peer.get_mut(&peer)
     }
 
     /// Returns the peers whose links have been used.
-    pub(crate) fn used(&self) -> impl Iterator<Item = usize> {
-        self.used.keys().copied()
+    pub(crate) fn used_peers(&self) -> impl Iterator<Item = usize> {
+        self.by_peer.keys().copied()
     }
 }
 
@@ -67,25 +67,26 @@ impl Index<usize> for Links {
     type Output = Link;
 
     fn index(&self, peer: usize) -> &Link {
-        self.used.get(&peer).unwrap_or(&self.unused)
+        self.by_peer.get(&peer).unwrap_or(&self.default_link)
     }
 }
 
 impl IndexMut<usize> for Links {
     fn index_mut(&mut self, peer: usize) -> &mut Link {
-        self.used.entry(peer).or_default()
+        self.by_peer.entry(peer).or_default()
     }
 }
 
-/// Whether a peer can be reached.
+/// A peer's reachability, according to this node's failure detector.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum State {
-    /// The peer answers, as far as this node knows.
+pub(crate) enum PeerState {
+    /// The peer is responding, as far as this node knows.
     #[default]
-    Open,
-    /// The peer is late. It is sent only questions (requests for an immediate answer) until it answers one.
-    Questioned,
-    /// The peer left its questions unanswered.
+    Responsive,
+    /// The peer's confirmation is overdue. This node sends it only probes (requests for an immediate answer) until it
+    /// answers.
+    Probing,
+    /// The peer did not answer the probes.
     Suspected(Suspicion),
 }
 
@@ -93,8 +94,8 @@ pub(crate) enum State {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Suspicion {
     pub(crate) since: Instant,
-    /// The earliest time at which the peer is tried again.
-    pub(crate) probe_at: Instant,
+    /// The earliest time of the next probe.
+    pub(crate) next_probe_at: Instant,
 }
 
 impl Suspicion {
@@ -102,41 +103,42 @@ impl Suspicion {
     pub(crate) fn new(now: Instant) -> Self {
         let suspicion = Self {
             since: now,
-            probe_at: now,
+            next_probe_at: now,
         };
-        suspicion.probed(now)
+        suspicion.with_next_probe(now)
     }
 
-    /// Returns the suspicion after an unanswered probe. The delay until the next probe is a twentieth of the outage so
-    /// far, within bounds. The time to notice a recovery is thus proportional to the length of the outage, and a dead
-    /// peer costs few messages.
-    pub(crate) fn probed(self, now: Instant) -> Self {
-        const SHORTEST: Duration = Duration::from_millis(800);
-        const LONGEST: Duration = Duration::from_secs(10);
-        let pause = (now - self.since) / 20;
+    /// Returns a copy with the next probe scheduled. The delay is a twentieth of the outage so far, clamped to between
+    /// 0.8 s and 10 s. The time to notice a recovery is thus proportional to the length of the outage, and a dead peer
+    /// costs few messages.
+    pub(crate) fn with_next_probe(self, now: Instant) -> Self {
+        const MIN_DELAY: Duration = Duration::from_millis(800);
+        const MAX_DELAY: Duration = Duration::from_secs(10);
+        let delay = (now - self.since) / 20;
         Self {
-            probe_at: now + pause.clamp(SHORTEST, LONGEST),
+            next_probe_at: now + delay.clamp(MIN_DELAY, MAX_DELAY),
             ..self
         }
     }
 }
 
-/// The messages sent to a peer that it has not confirmed yet.
+/// Tracks the sent messages that the peer has not confirmed yet.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Unconfirmed {
+pub(crate) struct UnconfirmedMessages {
     /// The timestamps of the first and the last unconfirmed message.
-    first: u64,
-    last: u64,
+    first_timestamp: u64,
+    last_timestamp: u64,
     pub(crate) first_at: Instant,
     pub(crate) last_at: Instant,
-    /// The expected arrival of the hub's round that confirms the first message, if known.
+    /// If the peer is the hub, the expected arrival time of the round (periodic batch) that will confirm the first
+    /// message.
     pub(crate) round_at: Option<Instant>,
-    /// The number of unconfirmed questions, and when the last one was sent.
-    pub(crate) questions: u32,
-    pub(crate) asked_at: Instant,
+    /// The number of unanswered probes, and the time at which the last one was sent.
+    pub(crate) probe_count: u32,
+    pub(crate) last_probe_at: Instant,
 }
 
-/// Messages that this node has to confirm.
+/// The arrival times of the first and last received messages that this node has not confirmed yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OwedConfirmation {
     pub(crate) first_at: Instant,
@@ -147,8 +149,8 @@ impl Link {
     /// Returns the suspicion, if the peer is suspected.
     pub(crate) fn suspicion(&self) -> Option<Suspicion> {
         match self.state {
-            State::Suspected(suspicion) => Some(suspicion),
-            State::Open | State::Questioned => None,
+            PeerState::Suspected(suspicion) => Some(suspicion),
+            PeerState::Responsive | PeerState::Probing => None,
         }
     }
 
@@ -157,93 +159,101 @@ impl Link {
         self.suspicion().is_some()
     }
 
-    /// Returns whether a question to the peer is still unanswered.
-    pub(crate) fn has_open_question(&self) -> bool {
+    /// Returns whether a probe to the peer is still unanswered.
+    pub(crate) fn has_unanswered_probe(&self) -> bool {
         self.unconfirmed
-            .is_some_and(|unconfirmed| unconfirmed.questions > 0)
+            .is_some_and(|unconfirmed| unconfirmed.probe_count > 0)
     }
 
     /// Records a message's incarnation and timestamp. Returns false if the message is outdated, because a later message
     /// from the same incarnation has already arrived.
-    pub(crate) fn record_stamp(&mut self, head: &Head, now: Instant) -> bool {
-        let previous = self.incarnation.replace(head.incarnation);
-        if previous.is_some_and(|previous| previous != head.incarnation) {
-            self.outgoing = Outgoing::of_restarted_peer();
-            self.incoming = Incoming::default();
-        } else if self.stamp_received.is_some_and(|(at, _)| at > head.at) {
+    pub(crate) fn record_timestamp(&mut self, header: &Header, now: Instant) -> bool {
+        let previous = self.incarnation.replace(header.incarnation);
+        if previous.is_some_and(|previous| previous != header.incarnation) {
+            self.outgoing = SendState::for_restarted_peer();
+            self.incoming = ReceiveState::default();
+        } else if self
+            .last_received_timestamp
+            .is_some_and(|(latest_timestamp, _)| latest_timestamp > header.at)
+        {
             return false;
         }
-        self.stamp_received = Some((head.at, now));
+        self.last_received_timestamp = Some((header.at, now));
         true
     }
 
     /// Returns the timestamp for a message that is sent now. Timestamps are unique per link.
-    pub(crate) fn next_stamp(&mut self, now_ms: u64) -> u64 {
-        self.stamp_sent = now_ms.max(self.stamp_sent + 1);
-        self.stamp_sent
+    pub(crate) fn next_timestamp(&mut self, now_ms: u64) -> u64 {
+        self.last_sent_timestamp = now_ms.max(self.last_sent_timestamp + 1);
+        self.last_sent_timestamp
     }
 
-    /// Returns the round-trip time in milliseconds of the message with this timestamp, which the peer echoed after
-    /// `held_ms`. Returns `None` if this or a later timestamp has already been measured, since the peer repeats an echo
-    /// until a newer message arrives.
-    pub(crate) fn measure(&mut self, stamp: u64, held_ms: u64, now_ms: u64) -> Option<f64> {
-        if stamp <= self.stamp_measured || stamp > self.stamp_sent {
+    /// Computes a round-trip time in milliseconds from an echoed timestamp. `held_ms` is the time between the peer's
+    /// receipt of the timestamp and its echo. The peer repeats an echo until it receives a newer message, so this
+    /// returns `None` if the same or a later timestamp has already been measured.
+    pub(crate) fn measure_rtt_ms(
+        &mut self,
+        timestamp: u64,
+        held_ms: u64,
+        now_ms: u64,
+    ) -> Option<f64> {
+        if timestamp <= self.last_measured_timestamp || timestamp > self.last_sent_timestamp {
             return None;
         }
-        let rtt_ms = now_ms.checked_sub(stamp.checked_add(held_ms)?)?;
-        self.stamp_measured = stamp;
+        let rtt_ms = now_ms.checked_sub(timestamp.checked_add(held_ms)?)?;
+        self.last_measured_timestamp = timestamp;
         Some(rtt_ms as f64)
     }
 
     /// Records that a message with this timestamp needs a confirmation.
     pub(crate) fn expect_confirmation(
         &mut self,
-        stamp: u64,
-        question: bool,
+        timestamp: u64,
+        is_probe: bool,
         round_at: Option<Instant>,
         now: Instant,
     ) {
-        let unconfirmed = self.unconfirmed.get_or_insert(Unconfirmed {
-            first: stamp,
-            last: stamp,
+        let unconfirmed = self.unconfirmed.get_or_insert(UnconfirmedMessages {
+            first_timestamp: timestamp,
+            last_timestamp: timestamp,
             first_at: now,
             last_at: now,
             round_at,
-            questions: 0,
-            asked_at: now,
+            probe_count: 0,
+            last_probe_at: now,
         });
-        (unconfirmed.last, unconfirmed.last_at) = (stamp, now);
-        if question {
-            unconfirmed.questions += 1;
-            unconfirmed.asked_at = now;
+        (unconfirmed.last_timestamp, unconfirmed.last_at) = (timestamp, now);
+        if is_probe {
+            unconfirmed.probe_count += 1;
+            unconfirmed.last_probe_at = now;
         }
     }
 
     /// Handles the confirmation that the message with this timestamp has arrived.
-    pub(crate) fn confirm(&mut self, stamp: u64, now: Instant) {
+    pub(crate) fn record_confirmation(&mut self, timestamp: u64, now: Instant) {
         let Some(unconfirmed) = &mut self.unconfirmed else {
             return;
         };
-        if stamp < unconfirmed.first || stamp > self.stamp_sent {
+        if timestamp < unconfirmed.first_timestamp || timestamp > self.last_sent_timestamp {
             return;
         }
-        self.confirmed = Some(now);
-        self.state = State::Open;
-        if stamp >= unconfirmed.last {
+        self.last_confirmed_at = Some(now);
+        self.state = PeerState::Responsive;
+        if timestamp >= unconfirmed.last_timestamp {
             self.unconfirmed = None;
         } else {
-            (unconfirmed.first, unconfirmed.first_at) = (stamp + 1, now);
-            (unconfirmed.round_at, unconfirmed.questions) = (None, 0);
+            (unconfirmed.first_timestamp, unconfirmed.first_at) = (timestamp + 1, now);
+            (unconfirmed.round_at, unconfirmed.probe_count) = (None, 0);
         }
     }
 
-    /// Records that the peer waits for a confirmation.
+    /// Records that the peer is waiting for a confirmation.
     pub(crate) fn owe_confirmation(&mut self, now: Instant) {
-        let owed = self.owed.get_or_insert(OwedConfirmation {
+        let owed_confirmation = self.owed_confirmation.get_or_insert(OwedConfirmation {
             first_at: now,
             last_at: now,
         });
-        owed.last_at = now;
+        owed_confirmation.last_at = now;
     }
 }
 
@@ -251,34 +261,34 @@ impl Link {
 mod tests {
     use super::*;
 
-    fn head(incarnation: u32, at: u64) -> Head {
-        Head {
+    fn header(incarnation: u32, at: u64) -> Header {
+        Header {
             incarnation,
             at,
-            ..Head::default()
+            ..Header::default()
         }
     }
 
     #[test]
-    fn message_overtaken_by_a_later_one_is_outdated() {
+    fn reordered_message_is_outdated() {
         let (mut link, now) = (Link::default(), Instant::now());
-        assert!(link.record_stamp(&head(1, 20), now));
-        assert!(!link.record_stamp(&head(1, 10), now));
-        assert_eq!(link.stamp_received, Some((20, now)));
+        assert!(link.record_timestamp(&header(1, 20), now));
+        assert!(!link.record_timestamp(&header(1, 10), now));
+        assert_eq!(link.last_received_timestamp, Some((20, now)));
     }
 
     #[test]
-    fn restarted_peer_may_reuse_smaller_stamps() {
+    fn restarted_peer_may_send_lower_timestamps() {
         let (mut link, now) = (Link::default(), Instant::now());
         let origin = crate::Origin {
             node: 1,
             incarnation: 1,
         };
-        assert!(link.record_stamp(&head(1, 20), now));
-        link.outgoing.reported.raise(origin, 7);
-        assert!(link.record_stamp(&head(2, 3), now));
+        assert!(link.record_timestamp(&header(1, 20), now));
+        link.outgoing.reported_items.raise(origin, 7);
+        assert!(link.record_timestamp(&header(2, 3), now));
         assert!(
-            link.outgoing.reported.is_empty(),
+            link.outgoing.reported_items.is_empty(),
             "a restarted peer holds nothing"
         );
     }
@@ -286,8 +296,8 @@ mod tests {
     #[test]
     fn repeated_echo_is_measured_once() {
         let mut link = Link::default();
-        let stamp = link.next_stamp(100);
-        assert_eq!(link.measure(stamp, 50, 350), Some(200.0));
-        assert_eq!(link.measure(stamp, 450, 850), None);
+        let timestamp = link.next_timestamp(100);
+        assert_eq!(link.measure_rtt_ms(timestamp, 50, 350), Some(200.0));
+        assert_eq!(link.measure_rtt_ms(timestamp, 450, 850), None);
     }
 }

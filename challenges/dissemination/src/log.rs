@@ -1,8 +1,8 @@
-//! Items, and runs of an origin's log.
+//! Defines the items that nodes publish, and the log segments in which they are sent.
 //!
-//! An origin numbers its items 1, 2, 3, … A node holds a prefix of each origin's log, except for items that later items
-//! from the same origin have replaced. A *run*, a contiguous range of a log, can therefore skip numbers and still be
-//! complete.
+//! Each origin (publishing node) numbers its items consecutively from 1. Every node holds a prefix of each origin's
+//! log, but drops an item once later items from the same origin supersede it. A *run* is a contiguous segment of a log.
+//! Because of dropped items, a run can skip numbers and still be complete.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -11,17 +11,17 @@ use crate::vector::Origin;
 
 /// A value that is delivered to all nodes.
 pub trait Item: Clone + Serialize + DeserializeOwned + 'static {
-    /// The type of the keys by which later items of the same origin replace earlier ones.
+    /// The key type. A later item from the same origin supersedes an earlier item with the same key.
     type Key: Ord + Clone;
 
-    /// Returns the item's keys. An item is dropped once each of its keys belongs to a later item of
-    /// the same origin. An item without keys, which is the default, is kept forever.
+    /// Returns the item's keys. An item is dropped once all of its keys have appeared in later items from the same
+    /// origin. An item without keys, which is the default, is kept forever.
     fn keys(&self) -> Vec<Self::Key> {
         Vec::new()
     }
 }
 
-/// A run of one origin's log: all items in (`after`, `upto`] that are not replaced.
+/// A contiguous segment of one origin's log. It contains the items numbered (`after`, `upto`], except superseded ones.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Run<T> {
     pub(crate) origin: Origin,
@@ -30,7 +30,7 @@ pub struct Run<T> {
     pub(crate) items: Vec<(u64, T)>,
 }
 
-/// A run as JSON. The items' numbers are left out if none is missing.
+/// The JSON representation of a run. Item numbers are omitted if they are consecutive.
 #[derive(Serialize, Deserialize)]
 struct WireRun<T> {
     origin: Origin,

@@ -1,4 +1,5 @@
-//! The logs of all origins. Every node holds all of them, so any node can serve any other.
+//! Stores the item log of every origin (publishing node). Every node holds all logs, so any node can send missing items
+//! to any other.
 
 mod table;
 
@@ -10,24 +11,26 @@ use crate::vector::{Origin, Vector};
 
 use table::{Log, Position, StoredItem, Table};
 
-/// The maximum number of out-of-order runs buffered per origin. Further runs are dropped and requested again.
-const MAX_EARLY_RUNS: usize = 64;
+/// The maximum number of out-of-order runs (log segments) buffered per origin. Further runs are dropped and requested
+/// again.
+const MAX_OUT_OF_ORDER_RUNS: usize = 64;
 
 /// The logs of all origins.
 ///
 /// Every change to a log increments the *version*, a number that identifies the state of this node's logs in messages.
 pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
-    /// For each node, the position of one of its logs. The node's other logs are linked from there.
+    /// For each node, the position of one of its logs. A restarted node has one log per incarnation, and these logs
+    /// form a linked list.
     by_node: Vec<Option<Position>>,
     /// The position of the most recently changed log. The logs form a linked list, ordered by last change.
     last_changed: Option<Position>,
-    /// For each key, the number of the latest item that has it.
+    /// For each key, the number of the latest item with that key.
     latest_by_key: BTreeMap<(Origin, T::Key), u64>,
-    /// The number of keys that still belong to each item that has keys.
+    /// For each item with keys, how many of those keys have not been superseded yet.
     key_counts: BTreeMap<(Origin, u64), usize>,
-    /// Runs that arrived out of order, keyed by origin and by the number after which they begin.
-    early: BTreeMap<(Origin, u64), Run<T>>,
+    /// Runs that arrived out of order, keyed by origin and by `Run::after`.
+    out_of_order_runs: BTreeMap<(Origin, u64), Run<T>>,
     version: u64,
 }
 
@@ -40,7 +43,7 @@ impl<T: Item> Logs<T> {
             last_changed: None,
             latest_by_key: BTreeMap::new(),
             key_counts: BTreeMap::new(),
-            early: BTreeMap::new(),
+            out_of_order_runs: BTreeMap::new(),
             version: 0,
         }
     }
@@ -78,12 +81,12 @@ impl<T: Item> Logs<T> {
     }
 
     /// Returns the highest item number that was held for an origin at `version`. The result is only a lower bound if
-    /// items have been replaced since.
+    /// items have been superseded since that version.
     pub(crate) fn upto_at(&self, origin: Origin, version: u64) -> u64 {
         let Some(log) = self.get(origin).filter(|_| version > 0) else {
             return 0;
         };
-        if log.changed <= version {
+        if log.changed_version <= version {
             return log.upto;
         }
         let count = log
@@ -94,8 +97,8 @@ impl<T: Item> Logs<T> {
     }
 
     /// Returns the version of an origin's last change; 0 if nothing is held.
-    pub(crate) fn changed_at(&self, origin: Origin) -> u64 {
-        self.get(origin).map_or(0, |log| log.changed)
+    pub(crate) fn last_changed_version(&self, origin: Origin) -> u64 {
+        self.get(origin).map_or(0, |log| log.changed_version)
     }
 
     /// Returns the origins whose logs have changed since a version, ordered by last change.
@@ -103,34 +106,36 @@ impl<T: Item> Logs<T> {
         let log = |position: Position| &self.logs[position];
         let mut first = None;
         let mut position = self.last_changed;
-        while let Some(changed) = position.filter(|&position| log(position).changed > version) {
+        while let Some(current) =
+            position.filter(|&position| log(position).changed_version > version)
+        {
             first = position;
-            position = log(changed).before;
+            position = log(current).prev;
         }
-        std::iter::successors(first, move |&position| log(position).after)
+        std::iter::successors(first, move |&position| log(position).next)
             .map(move |position| log(position).origin)
     }
 
-    /// Returns the highest item number that an origin has sent directly to all nodes.
-    pub(crate) fn direct(&self, origin: Origin) -> u64 {
-        self.get(origin).map_or(0, |log| log.direct)
+    /// Returns the highest item number that the origin has sent directly to all nodes, bypassing the hub.
+    pub(crate) fn direct_upto(&self, origin: Origin) -> u64 {
+        self.get(origin).map_or(0, |log| log.direct_upto)
     }
 
-    /// Records that an origin has sent its items up to a number directly to all nodes.
-    pub(crate) fn note_direct(&mut self, origin: Origin, upto: u64) {
+    /// Records that the origin's items up to number `upto` have been sent directly to all nodes.
+    pub(crate) fn record_direct_send(&mut self, origin: Origin, upto: u64) {
         if let Some(position) = self.find(origin) {
             let log = &mut self.logs[position];
-            log.direct = upto.max(log.direct);
+            log.direct_upto = upto.max(log.direct_upto);
         }
     }
 
     /// Returns the number of items that are held.
     #[cfg(test)]
-    pub(crate) fn count(&self) -> usize {
+    pub(crate) fn item_count(&self) -> usize {
         self.logs.iter().map(|log| log.items.len()).sum()
     }
 
-    /// Adds this node's own next item.
+    /// Appends an item that this node has published.
     pub(crate) fn push(&mut self, origin: Origin, item: T) {
         let after = self.upto(origin);
         let run = Run {
@@ -143,32 +148,34 @@ impl<T: Item> Logs<T> {
     }
 
     /// Adds a run and any buffered runs that continue it. Appends each new item once, in order, to `new_items`.
-    pub(crate) fn learn(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
+    pub(crate) fn merge_run(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.after > self.upto(origin) {
-            self.buffer_early_run(run);
+            self.buffer_out_of_order_run(run);
             return;
         }
         self.append(run, new_items);
-        while !self.early.is_empty() {
+        while !self.out_of_order_runs.is_empty() {
             let adjacent_keys = (origin, 0)..=(origin, self.upto(origin));
-            let Some((&key, _)) = self.early.range(adjacent_keys).next() else {
+            let Some((&key, _)) = self.out_of_order_runs.range(adjacent_keys).next() else {
                 return;
             };
-            if let Some(run) = self.early.remove(&key) {
+            if let Some(run) = self.out_of_order_runs.remove(&key) {
                 self.append(run, new_items);
             }
         }
     }
 
-    fn buffer_early_run(&mut self, run: Run<T>) {
+    fn buffer_out_of_order_run(&mut self, run: Run<T>) {
         let origin = run.origin;
-        self.early.insert((origin, run.after), run);
-        let runs = self.early.range((origin, 0)..=(origin, u64::MAX));
-        if runs.clone().count() > MAX_EARLY_RUNS
+        self.out_of_order_runs.insert((origin, run.after), run);
+        let runs = self
+            .out_of_order_runs
+            .range((origin, 0)..=(origin, u64::MAX));
+        if runs.clone().count() > MAX_OUT_OF_ORDER_RUNS
             && let Some((&last, _)) = runs.last()
         {
-            self.early.remove(&last);
+            self.out_of_order_runs.remove(&last);
         }
     }
 
@@ -177,7 +184,7 @@ impl<T: Item> Logs<T> {
         if run.upto == 0 {
             return;
         }
-        let position = self.position(origin);
+        let position = self.find_or_create(origin);
         let upto = self.logs[position].upto;
         if run.upto <= upto {
             return;
@@ -186,36 +193,36 @@ impl<T: Item> Logs<T> {
         for (number, item) in run.items {
             if number > upto {
                 new_items.push((origin, item.clone()));
-                self.insert(position, number, item);
+                self.insert_item(position, number, item);
             }
         }
         self.logs[position].upto = run.upto;
-        self.note_change(position);
+        self.mark_changed(position);
     }
 
-    /// Moves a log to the end of the list of changes.
-    fn note_change(&mut self, position: Position) {
+    /// Marks a log as changed in the current version, and moves it to the end of the linked list.
+    fn mark_changed(&mut self, position: Position) {
         let version = self.version;
         let log = &mut self.logs[position];
-        log.changed = version;
+        log.changed_version = version;
         if self.last_changed == Some(position) {
             return;
         }
-        let (before, after) = (log.before.take(), log.after.take());
-        if let Some(before) = before {
-            self.logs[before].after = after;
+        let (prev, next) = (log.prev.take(), log.next.take());
+        if let Some(prev) = prev {
+            self.logs[prev].next = next;
         }
-        if let Some(after) = after {
-            self.logs[after].before = before;
+        if let Some(next) = next {
+            self.logs[next].prev = prev;
         }
         let last = self.last_changed.replace(position);
-        self.logs[position].before = last;
+        self.logs[position].prev = last;
         if let Some(last) = last {
-            self.logs[last].after = Some(position);
+            self.logs[last].next = Some(position);
         }
     }
 
-    fn insert(&mut self, position: Position, number: u64, item: T) {
+    fn insert_item(&mut self, position: Position, number: u64, item: T) {
         let keys = item.keys();
         let version = self.version;
         let log = &mut self.logs[position];
@@ -230,13 +237,13 @@ impl<T: Item> Logs<T> {
         }
         for key in keys {
             if let Some(replaced_number) = self.latest_by_key.insert((origin, key), number) {
-                self.release(position, replaced_number);
+                self.release_key(position, replaced_number);
             }
         }
     }
 
     /// Removes one key from an item, and drops the item if it has no keys left.
-    fn release(&mut self, position: Position, number: u64) {
+    fn release_key(&mut self, position: Position, number: u64) {
         let log = &mut self.logs[position];
         let Entry::Occupied(mut count) = self.key_counts.entry((log.origin, number)) else {
             return;
@@ -249,26 +256,26 @@ impl<T: Item> Logs<T> {
     }
 
     /// Returns the position of an origin's log, and creates the log if necessary.
-    fn position(&mut self, origin: Origin) -> Position {
+    fn find_or_create(&mut self, origin: Origin) -> Position {
         if let Some(position) = self.find(origin) {
             return position;
         }
         let position = self.logs.push(Log {
             origin,
             upto: 0,
-            changed: 0,
-            direct: 0,
+            changed_version: 0,
+            direct_upto: 0,
             items: VecDeque::new(),
-            before: None,
-            after: None,
+            prev: None,
+            next: None,
             other_incarnation: self.by_node[origin.node],
         });
         self.by_node[origin.node] = Some(position);
         position
     }
 
-    /// Returns the part of one origin's log after a number, up to `limit` items.
-    pub(crate) fn run(&self, origin: Origin, after: u64, limit: usize) -> Option<Run<T>> {
+    /// Returns up to `limit` items from the origin's log, starting after item number `after`.
+    pub(crate) fn read_run(&self, origin: Origin, after: u64, limit: usize) -> Option<Run<T>> {
         let log = self.get(origin).filter(|log| log.upto > after)?;
         let first = log.items.partition_point(|stored| stored.number <= after);
         let stored_items = log.items.range(first..).take(limit);

@@ -1,182 +1,182 @@
-//! Detects and repairs lost messages. Without faults, this costs almost nothing.
+//! Detects and repairs lost messages. Without faults, this adds almost no messages.
 //!
 //! A receiver detects missing items from the versions in each message, and requests them. A sender therefore only has
 //! to make sure that its *last* message arrives: the echo of that message's timestamp confirms all earlier ones. Echoes
-//! are piggybacked on other messages. When a link goes idle, one extra message confirms the last one. A peer whose
-//! confirmation is late is sent a *question*, which requests an immediate answer.
+//! are piggybacked on other messages. When a link goes idle, the receiver sends one standalone confirmation. If a
+//! confirmation is overdue, the sender sends a *probe*, which requests an immediate answer.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::gossip::Wants;
-use crate::link::State;
+use crate::gossip::ExpectedReply;
+use crate::link::PeerState;
 use crate::log::Item;
-use crate::star::{Level, Star, is_due};
+use crate::star::{Level, StarNode, is_due};
 
-/// The longest time until a message is confirmed, on a busy link.
-const CONFIRM_WITHIN: Duration = Duration::from_millis(2500);
+/// The maximum time that a confirmation may be delayed on a busy link.
+const MAX_CONFIRMATION_DELAY: Duration = Duration::from_millis(2500);
 
-/// The time after the announced arrival of a round at which a node stops expecting it.
-const ROUND_GRACE: Duration = Duration::from_millis(50);
+/// How long a node keeps waiting for the hub's next round (periodic batch) after its announced arrival time.
+const ROUND_GRACE_PERIOD: Duration = Duration::from_millis(50);
 
-/// The number of questions that a peer may leave unanswered before it is suspected.
-const MAX_QUESTIONS: u32 = 2;
+/// The number of probes that a peer may leave unanswered before it is suspected.
+const MAX_UNANSWERED_PROBES: u32 = 2;
 
-impl<T: Item> Star<T> {
-    /// Schedules a question to a peer that holds items that this node lacks. The items may still be in flight, since
-    /// messages can be reordered. The question is therefore delayed by the link's jitter, unless `has_more` shows that
+impl<T: Item> StarNode<T> {
+    /// Schedules a request for missing items to a peer that holds them. The items may still be in flight, since
+    /// messages can be reordered. The request is therefore delayed by the link's jitter, unless `has_more` shows that
     /// the peer has not sent everything yet.
     pub(crate) fn schedule_gap_repair(&mut self, from: usize, has_more: bool, now: Instant) {
         let has_gaps = self.links[from].incoming.has_gaps();
-        if !has_gaps && self.links[from].ask_at.is_none() {
+        if !has_gaps && self.links[from].repair_request_at.is_none() {
             return;
         }
         let jitter = self.rtt(from).jitter();
         let link = &mut self.links[from];
         if !has_gaps {
-            link.ask_at = None;
+            link.repair_request_at = None;
         } else if has_more {
-            link.ask_at = Some(now);
+            link.repair_request_at = Some(now);
         } else {
-            link.ask_at.get_or_insert(now + jitter);
+            link.repair_request_at.get_or_insert(now + jitter);
         }
     }
 
     /// Sends the missing items to a peer that requested them, and requests the items that this node lacks.
-    pub(crate) fn answer(&mut self, peer: usize, now: Instant) {
+    pub(crate) fn send_answer_if_due(&mut self, peer: usize, now: Instant) {
         if !is_due(self.answer_at(peer), now) {
             return;
         }
         let link = &mut self.links[peer];
         // Check the gaps again, because another peer may have sent the missing items.
         link.incoming.close_gaps(&self.logs);
-        let owes_answer = std::mem::take(&mut link.answer_owed);
-        let lacks_items = link.ask_at.take().is_some() && link.incoming.has_gaps();
+        let owes_answer = std::mem::take(&mut link.is_answer_owed);
+        let lacks_items = link.repair_request_at.take().is_some() && link.incoming.has_gaps();
         if !owes_answer && !lacks_items {
             return;
         }
-        let wants = if lacks_items || link.is_suspected() {
-            Wants::Answer
+        let expected_reply = if lacks_items || link.is_suspected() {
+            ExpectedReply::Answer
         } else {
-            Wants::Nothing
+            ExpectedReply::Nothing
         };
-        self.send_news(peer, wants, now);
+        self.send_missing_items(peer, expected_reply, now);
     }
 
-    /// Returns the time of the next answer or question, if there is one.
+    /// Returns the time at which to answer the peer or to request missing items from it, if either is needed.
     pub(crate) fn answer_at(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
-        if link.answer_owed {
+        if link.is_answer_owed {
             return Some(self.start);
         }
-        let may_ask = !link.is_suspected() && !link.has_open_question();
-        link.ask_at.filter(|_| may_ask)
+        let may_request = !link.is_suspected() && !link.has_unanswered_probe();
+        link.repair_request_at.filter(|_| may_request)
     }
 
-    /// Confirms what a peer has sent, if no other message has done so.
-    pub(crate) fn confirm(&mut self, peer: usize, now: Instant) {
+    /// Sends a standalone confirmation, if no other message has carried the confirmation in time.
+    pub(crate) fn send_confirmation_if_due(&mut self, peer: usize, now: Instant) {
         if !is_due(self.confirm_at(peer), now) {
             return;
         }
         if !self.is_neighbor(peer) {
             return self.send_state(peer, now);
         }
-        // In a large cluster, a node publishes rarely and would be slow to notice a dead hub. However, every round
-        // brings it the other nodes' items, so a missing round is a reason to check on the hub.
-        let wants = if self.groups.are_multiple() && peer == self.hub() {
-            Wants::Answer
+        // In a large cluster, a node publishes rarely and would be slow to notice a dead hub. However, the node
+        // receives other nodes' items in every round, so it probes the hub when a round is missing.
+        let expected_reply = if self.groups.has_multiple_groups() && peer == self.hub() {
+            ExpectedReply::Answer
         } else {
-            Wants::Nothing
+            ExpectedReply::Nothing
         };
-        self.send_news(peer, wants, now);
+        self.send_missing_items(peer, expected_reply, now);
     }
 
-    /// Returns when to send the confirmation that a peer is owed. A hub confirms with its next round. Other nodes send
-    /// a confirmation if the hub's next round does not arrive.
+    /// Returns the time at which to send a standalone confirmation to the peer. A hub never sends one, because its next
+    /// round carries the confirmation. Other nodes send one if the hub's next round does not arrive.
     pub(crate) fn confirm_at(&self, peer: usize) -> Option<Instant> {
-        let owed = self.links[peer].owed?;
+        let owed_confirmation = self.links[peer].owed_confirmation?;
         if self.serves(peer) {
             return None;
         }
         if peer != self.hub() {
-            // The peer considers this node its follower, or was this node's hub until now, so it must learn of the
-            // change.
-            return Some(owed.last_at);
+            // The peer believes that it is this node's hub, or was the hub until now. Confirm immediately, so that the
+            // peer learns which hub this node uses.
+            return Some(owed_confirmation.last_at);
         }
-        let quiet_at = owed.last_at + self.quiet_after(peer);
-        Some(quiet_at.min(owed.first_at + CONFIRM_WITHIN))
+        let idle_at = owed_confirmation.last_at + self.idle_timeout(peer);
+        Some(idle_at.min(owed_confirmation.first_at + MAX_CONFIRMATION_DELAY))
     }
 
-    /// Returns the time without a message after which a link is quiet.
-    fn quiet_after(&self, peer: usize) -> Duration {
-        self.windows.round + self.rtt(peer).jitter() + ROUND_GRACE
+    /// Returns how long a link must be silent to count as idle.
+    fn idle_timeout(&self, peer: usize) -> Duration {
+        self.windows.round + self.rtt(peer).jitter() + ROUND_GRACE_PERIOD
     }
 
-    /// Returns when a peer counts as late. A peer that was sent a question is late when the answer times out. The hub
-    /// is late when its confirming round is overdue. Any other peer is late if it does not confirm after the link goes
-    /// idle.
-    pub(crate) fn late_at(&self, peer: usize) -> Option<Instant> {
+    /// Returns the deadline for the peer's confirmation. After a probe, the deadline is one timeout later. The hub must
+    /// confirm with the round that is expected to carry the confirmation. Any other peer must confirm once the link
+    /// goes idle.
+    pub(crate) fn confirmation_deadline(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         let unconfirmed = link.unconfirmed.filter(|_| !link.is_suspected())?;
-        let (rtt, quiet_after) = (self.rtt(peer), self.quiet_after(peer));
-        if unconfirmed.questions > 0 {
-            return Some(unconfirmed.asked_at + rtt.timeout());
+        let (rtt, idle_timeout) = (self.rtt(peer), self.idle_timeout(peer));
+        if unconfirmed.probe_count > 0 {
+            return Some(unconfirmed.last_probe_at + rtt.timeout());
         }
         if peer != self.hub() {
-            let quiet_at = unconfirmed.last_at + quiet_after;
-            let confirmed_at = quiet_at.min(unconfirmed.first_at + CONFIRM_WITHIN);
-            return Some(confirmed_at + rtt.timeout());
+            let idle_at = unconfirmed.last_at + idle_timeout;
+            let confirmation_due_at = idle_at.min(unconfirmed.first_at + MAX_CONFIRMATION_DELAY);
+            return Some(confirmation_due_at + rtt.timeout());
         }
         Some(match unconfirmed.round_at {
             Some(round_at) => round_at + rtt.slack(),
-            None => unconfirmed.first_at + quiet_after + rtt.timeout(),
+            None => unconfirmed.first_at + idle_timeout + rtt.timeout(),
         })
     }
 
-    /// Questions a peer that is late, and suspects it if it has left its questions unanswered.
+    /// Probes a peer whose confirmation is overdue, or suspects the peer if it has not answered the earlier probes.
     pub(crate) fn retry_or_suspect(&mut self, peer: usize, now: Instant) {
-        if !is_due(self.late_at(peer), now) {
+        if !is_due(self.confirmation_deadline(peer), now) {
             return;
         }
         let link = &mut self.links[peer];
-        link.state = State::Questioned;
+        link.state = PeerState::Probing;
         match link
             .unconfirmed
-            .map_or(0, |unconfirmed| unconfirmed.questions)
+            .map_or(0, |unconfirmed| unconfirmed.probe_count)
         {
             0 => {
                 // A message may have been lost, so its content is sent again.
                 link.outgoing.rewind();
-                self.send_news(peer, Wants::Answer, now);
+                self.send_missing_items(peer, ExpectedReply::Answer, now);
             }
-            questions if questions < MAX_QUESTIONS => self.send_question(peer, now),
+            probe_count if probe_count < MAX_UNANSWERED_PROBES => self.send_probe(peer, now),
             _ => self.suspect(peer, now),
         }
     }
 
-    /// Sends a hello to this node's hub, or to another node if this node is the hub. A restarted node needs this to
-    /// learn what other nodes hold.
+    /// Sends a hello to this node's hub, or to another node if this node is the hub. A hello is the initial probe after
+    /// startup. A restarted node needs it to learn which items other nodes hold.
     pub(crate) fn send_hello(&mut self, now: Instant) {
         if !is_due(self.hello_at, now) {
             return;
         }
         self.hello_at = None;
         let hub = Some(self.hub()).filter(|&hub| hub != self.me);
-        let other = || self.peers().next();
-        // Also greet the group's second node, which acted as the hub while the first node was down.
+        let first_peer = || self.peers().next();
+        // Also send a hello to the group's second node, which acted as the hub while the first node was down.
         let successor = self.groups.members(self.me).nth(1);
-        let successor = successor.filter(|_| self.is_group_hub());
-        for peer in hub.or_else(other).into_iter().chain(successor) {
-            self.send_news(peer, Wants::Answer, now);
+        let successor = successor.filter(|_| self.is_non_root_hub());
+        for peer in hub.or_else(first_peer).into_iter().chain(successor) {
+            self.send_missing_items(peer, ExpectedReply::Answer, now);
         }
     }
 
-    /// Sends a question to every neighbor that has never reported what it holds. A hello is not enough, because its
+    /// Sends a probe to every neighbor that has never reported what it holds. A hello is not enough, because its
     /// receiver may be down or may have restarted too. In an idle cluster, the nodes that still have the items would
     /// then never notice this node's restart.
-    pub(crate) fn greet_neighbors(&mut self, now: Instant) {
-        if !is_due(self.greet_at(), now) {
+    pub(crate) fn probe_silent_neighbors(&mut self, now: Instant) {
+        if !is_due(self.neighbor_probe_at(), now) {
             return;
         }
         self.has_new_neighbors = false;
@@ -184,13 +184,15 @@ impl<T: Item> Star<T> {
             let link = &self.links[peer];
             peer != self.me && !link.incoming.has_reported_logs && link.unconfirmed.is_none()
         };
-        let neighbors = self.served(Level::Group).chain(self.served(Level::Hubs));
+        let neighbors = self
+            .served_peers(Level::Group)
+            .chain(self.served_peers(Level::Hubs));
         let silent_neighbors: Vec<usize> = neighbors
             .chain([self.hub()])
             .filter(has_never_reported)
             .collect();
         for peer in silent_neighbors {
-            self.send_question(peer, now);
+            self.send_probe(peer, now);
         }
     }
 }

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-/// The timeout and the jitter of a link without samples.
-const UNKNOWN_TIMEOUT: Duration = Duration::from_secs(2);
-const UNKNOWN_JITTER: Duration = Duration::from_millis(250);
+/// The timeout and jitter to assume for a link without samples.
+const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
+const INITIAL_JITTER: Duration = Duration::from_millis(250);
 
-/// The minimum time by which a reply must exceed the mean to count as late.
+/// A reply counts as late only if its round trip exceeds the mean by at least this much.
 const MIN_SLACK: Duration = Duration::from_millis(150);
 
-/// The cap on the jitter, unless the mean is larger. A paused peer echoes a timestamp after many seconds, which does
-/// not predict the delay of later messages.
+/// The cap on the jitter, unless the mean is larger. A paused peer can produce a sample of many seconds, and such a
+/// sample does not predict the delay of later messages.
 const MAX_JITTER: Duration = Duration::from_secs(1);
 
 /// The number of recent samples that are kept.
@@ -20,7 +20,7 @@ const RECENT_SAMPLES: usize = 8;
 /// network that has become faster, and a single sample may be an outlier.
 const PREDICTION_SAMPLES: std::ops::RangeInclusive<usize> = 2..=4;
 
-/// The largest difference between the recent samples of a steady network.
+/// Latency counts as steady if the recent samples differ by at most this much.
 const STEADY_SPREAD: Duration = Duration::from_millis(25);
 
 /// The smoothed round-trip time, its deviation, and the most recent samples. The smoothing follows Jacobson and Karels,
@@ -30,18 +30,18 @@ pub(crate) struct Rtt {
     /// The mean and the deviation, in milliseconds.
     estimate: Option<(f64, f64)>,
     /// A ring buffer of samples in milliseconds.
-    recent: [f64; RECENT_SAMPLES],
+    recent_samples: [f64; RECENT_SAMPLES],
     recent_count: usize,
 }
 
 /// The shortest and the longest of several round-trip times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Range {
+pub(crate) struct RttRange {
     pub(crate) shortest: Duration,
     pub(crate) longest: Duration,
 }
 
-impl Range {
+impl RttRange {
     /// Returns the difference between the longest and the shortest round-trip time.
     pub(crate) fn spread(self) -> Duration {
         self.longest - self.shortest
@@ -50,21 +50,21 @@ impl Range {
 
 impl Rtt {
     /// Adds a sample, in milliseconds, to the mean.
-    pub(crate) fn add_to_mean(&mut self, ms: f64) {
+    pub(crate) fn add_to_mean(&mut self, sample_ms: f64) {
         self.estimate = Some(match self.estimate {
-            // One sample says nothing about the deviation. The initial guess is small and is soon
-            // corrected in either direction.
-            None => (ms, ms / 32.0),
+            // The deviation cannot be estimated from one sample. Start with a small guess, which later samples soon
+            // correct.
+            None => (sample_ms, sample_ms / 32.0),
             Some((mean, deviation)) => (
-                mean + (ms - mean) / 8.0,
-                deviation + ((ms - mean).abs() - deviation) / 4.0,
+                mean + (sample_ms - mean) / 8.0,
+                deviation + ((sample_ms - mean).abs() - deviation) / 4.0,
             ),
         });
     }
 
-    /// Adds a sample, in milliseconds, to the recent ones.
-    pub(crate) fn add_to_recent(&mut self, ms: f64) {
-        self.recent[self.recent_count % RECENT_SAMPLES] = ms;
+    /// Adds a sample, in milliseconds, to the buffer of recent samples.
+    pub(crate) fn add_to_recent(&mut self, sample_ms: f64) {
+        self.recent_samples[self.recent_count % RECENT_SAMPLES] = sample_ms;
         self.recent_count += 1;
     }
 
@@ -73,14 +73,14 @@ impl Rtt {
         self.estimate.map(|(mean, _)| from_ms(mean))
     }
 
-    /// Returns the delay beyond the mean that messages rarely exceed.
+    /// Returns the jitter, a margin above the mean that round trips rarely exceed.
     pub(crate) fn jitter(&self) -> Duration {
-        self.estimate.map_or(UNKNOWN_JITTER, |(mean, deviation)| {
+        self.estimate.map_or(INITIAL_JITTER, |(mean, deviation)| {
             from_ms(4.0 * deviation).min(MAX_JITTER.max(from_ms(mean)))
         })
     }
 
-    /// Returns the delay beyond the mean after which a message counts as late.
+    /// Returns the margin above the mean after which a message counts as late.
     pub(crate) fn slack(&self) -> Duration {
         self.jitter().max(MIN_SLACK)
     }
@@ -88,27 +88,27 @@ impl Rtt {
     /// Returns the time after which a reply counts as late.
     pub(crate) fn timeout(&self) -> Duration {
         self.mean()
-            .map_or(UNKNOWN_TIMEOUT, |mean| mean + self.slack())
+            .map_or(INITIAL_TIMEOUT, |mean| mean + self.slack())
     }
 
     /// Returns the range of the last few samples; `None` if there are fewer than [`PREDICTION_SAMPLES`].
-    pub(crate) fn recent(&self) -> Option<Range> {
+    pub(crate) fn recent(&self) -> Option<RttRange> {
         let count = self.recent_count.min(*PREDICTION_SAMPLES.end());
         (count >= *PREDICTION_SAMPLES.start()).then(|| self.range_of_last(count))
     }
 
-    /// Returns whether all recent samples are nearly equal, and there are enough of them.
+    /// Returns whether the buffer of recent samples is full and all samples are nearly equal.
     pub(crate) fn is_steady(&self) -> bool {
         self.recent_count >= RECENT_SAMPLES
             && self.range_of_last(RECENT_SAMPLES).spread() <= STEADY_SPREAD
     }
 
-    fn range_of_last(&self, count: usize) -> Range {
-        let last = (self.recent_count - count..self.recent_count)
-            .map(|at| self.recent[at % RECENT_SAMPLES]);
-        Range {
-            shortest: from_ms(last.clone().fold(f64::INFINITY, f64::min)),
-            longest: from_ms(last.fold(0.0, f64::max)),
+    fn range_of_last(&self, count: usize) -> RttRange {
+        let samples = (self.recent_count - count..self.recent_count)
+            .map(|index| self.recent_samples[index % RECENT_SAMPLES]);
+        RttRange {
+            shortest: from_ms(samples.clone().fold(f64::INFINITY, f64::min)),
+            longest: from_ms(samples.fold(0.0, f64::max)),
         }
     }
 }
@@ -122,20 +122,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn recent_range_forgets_all_but_four_samples() {
+    fn recent_range_uses_last_four_samples() {
         let mut rtt = Rtt::default();
         rtt.add_to_recent(300.0);
         assert_eq!(rtt.recent(), None, "one sample is too few");
         for ms in [200.0, 201.0, 202.0] {
             rtt.add_to_recent(ms);
         }
-        assert_eq!(rtt.recent().map(Range::spread), Some(from_ms(100.0)));
+        assert_eq!(rtt.recent().map(RttRange::spread), Some(from_ms(100.0)));
         rtt.add_to_recent(200.0);
-        assert_eq!(rtt.recent().map(Range::spread), Some(from_ms(2.0)));
+        assert_eq!(rtt.recent().map(RttRange::spread), Some(from_ms(2.0)));
     }
 
     #[test]
-    fn jitter_after_the_pause_of_a_peer_is_limited() {
+    fn jitter_is_capped_after_peer_pause() {
         let mut rtt = Rtt::default();
         rtt.add_to_mean(64.0);
         rtt.add_to_mean(64.0);

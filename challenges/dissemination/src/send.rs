@@ -1,123 +1,134 @@
-//! Composes messages.
+//! Builds outgoing messages and queues them for sending.
 
 use tokio::time::Instant;
 
 use crate::delta::Interval;
-use crate::gossip::{Gossip, Head, Wants};
+use crate::gossip::{ExpectedReply, Gossip, Header};
 use crate::log::{Item, Run};
-use crate::star::{Level, Star};
+use crate::star::{Level, StarNode};
 use crate::vector::Vector;
 
-/// The maximum number of items per message. A node that lacks more sends another request.
+/// The maximum number of items per message. A node that is missing more items sends another request.
 pub(crate) const MAX_ITEMS: usize = 1024;
 
 /// The maximum number of items sent at once to a node that has not reported what it holds.
-const MAX_UNASKED_ITEMS: u64 = 64;
+const MAX_UNSOLICITED_ITEMS: u64 = 64;
 
 /// The part of a message that describes the sender's logs.
-struct Content<T> {
+struct LogDelta<T> {
     versions: Option<Interval>,
     news: Vec<Run<T>>,
     have: Vector,
-    /// Whether, with this message, every item that the peer lacks is in flight.
+    /// Whether all items that the peer is missing will be in flight once this message is sent.
     is_complete: bool,
 }
 
-impl<T: Item> Star<T> {
-    /// Sends a peer the items that it lacks and that are not in flight. A message with items always requests a
+impl<T: Item> StarNode<T> {
+    /// Sends a peer its missing items, except those that are already in flight. A message with items always requests a
     /// confirmation.
-    pub(crate) fn send_news(&mut self, peer: usize, wants: Wants, now: Instant) {
-        let limit = if self.must_ask_before_sending(peer) {
+    pub(crate) fn send_missing_items(
+        &mut self,
+        peer: usize,
+        expected_reply: ExpectedReply,
+        now: Instant,
+    ) {
+        let limit = if self.must_probe_before_sending(peer) {
             0
         } else {
             MAX_ITEMS
         };
-        let content = self.content(peer, self.links[peer].outgoing.sent, limit);
+        let delta = self.build_delta(peer, self.links[peer].outgoing.sent_version, limit);
         let outgoing = &mut self.links[peer].outgoing;
-        if content.is_complete {
-            outgoing.complete(self.logs.version());
+        if delta.is_complete {
+            outgoing.mark_all_sent(self.logs.version());
         } else {
-            for run in &content.news {
-                outgoing.in_transit.raise(run.origin, run.upto);
+            for run in &delta.news {
+                outgoing.in_flight.raise(run.origin, run.upto);
             }
         }
-        self.send(peer, content, wants, now);
+        self.queue_message(peer, delta, expected_reply, now);
     }
 
     /// Asks a peer, which may be unreachable, to report its state and to send any missing items.
-    pub(crate) fn send_question(&mut self, peer: usize, now: Instant) {
-        let content = self.content(peer, self.links[peer].outgoing.acked, 0);
-        self.send(peer, content, Wants::Answer, now);
+    pub(crate) fn send_probe(&mut self, peer: usize, now: Instant) {
+        let delta = self.build_delta(peer, self.links[peer].outgoing.acked_version, 0);
+        self.queue_message(peer, delta, ExpectedReply::Answer, now);
     }
 
     /// Sends a peer the state of this node and of the link, without describing the logs.
     pub(crate) fn send_state(&mut self, peer: usize, now: Instant) {
-        let empty_content = Content {
+        let empty_delta = LogDelta {
             versions: None,
             news: Vec::new(),
             have: Vector::default(),
             is_complete: false,
         };
-        self.send(peer, empty_content, Wants::Nothing, now);
+        self.queue_message(peer, empty_delta, ExpectedReply::Nothing, now);
     }
 
-    /// Returns whether this node would send many items to a peer that has not reported what it holds. Without this
-    /// check, a restarted hub would send all nodes the items that they had just sent it.
-    pub(crate) fn must_ask_before_sending(&self, peer: usize) -> bool {
+    /// Returns whether to probe the peer first, because there are many items to send and the peer has not reported what
+    /// it holds. Without this check, a restarted hub would send items back to nodes that already have them.
+    pub(crate) fn must_probe_before_sending(&self, peer: usize) -> bool {
         let has_reported_logs = self.links[peer].incoming.has_reported_logs;
-        !has_reported_logs && self.missing_item_counts(peer).sum::<u64>() > MAX_UNASKED_ITEMS
+        !has_reported_logs && self.missing_item_counts(peer).sum::<u64>() > MAX_UNSOLICITED_ITEMS
     }
 
     /// Describes all changes to the logs since a version. Items that the peer has reported holding are omitted. Up to
     /// `limit` missing items are included, and the rest are only listed.
-    fn content(&self, peer: usize, after: u64, limit: usize) -> Content<T> {
+    fn build_delta(&self, peer: usize, after: u64, limit: usize) -> LogDelta<T> {
         let upto = self.logs.version();
-        let mut content = Content {
+        let mut delta = LogDelta {
             versions: Some(Interval { after, upto }),
             news: Vec::new(),
             have: Vector::default(),
             is_complete: true,
         };
-        let mut room_left = limit;
+        let mut remaining_capacity = limit;
         let outgoing = &self.links[peer].outgoing;
         for origin in self.logs.changed_since(after) {
             let upto = self.logs.upto(origin);
-            if outgoing.reported.get(origin) >= upto {
+            if outgoing.reported_items.get(origin) >= upto {
                 continue;
             }
             let mut covered_upto = self.expected_upto(peer, outgoing, origin);
-            let lacks_items = covered_upto < upto && room_left > 0;
+            let lacks_items = covered_upto < upto && remaining_capacity > 0;
             if let Some(run) = lacks_items
-                .then(|| self.logs.run(origin, covered_upto, room_left))
+                .then(|| self.logs.read_run(origin, covered_upto, remaining_capacity))
                 .flatten()
             {
-                room_left -= run.items.len();
+                remaining_capacity -= run.items.len();
                 covered_upto = run.upto;
-                content.news.push(run);
+                delta.news.push(run);
                 if covered_upto == upto {
                     continue;
                 }
             }
-            content.have.raise(origin, upto);
-            content.is_complete &= covered_upto >= upto;
+            delta.have.raise(origin, upto);
+            delta.is_complete &= covered_upto >= upto;
         }
-        content
+        delta
     }
 
-    fn send(&mut self, peer: usize, content: Content<T>, wants: Wants, now: Instant) {
-        let Content {
+    fn queue_message(
+        &mut self,
+        peer: usize,
+        delta: LogDelta<T>,
+        expected_reply: ExpectedReply,
+        now: Instant,
+    ) {
+        let LogDelta {
             versions,
-            news,
+            news: runs,
             mut have,
             ..
-        } = content;
-        let (hub, now_ms) = (self.hub(), self.ms(now));
-        let wants = if news.is_empty() {
-            wants
+        } = delta;
+        let (hub, now_ms) = (self.hub(), self.elapsed_ms(now));
+        let expected_reply = if runs.is_empty() {
+            expected_reply
         } else {
-            wants.max(Wants::Confirmation)
+            expected_reply.max(ExpectedReply::Confirmation)
         };
-        let waited = if peer == hub && !news.is_empty() {
+        let waiting_since = if peer == hub && !runs.is_empty() {
             self.uplink.waiting_since.take()
         } else {
             None
@@ -130,41 +141,53 @@ impl<T: Item> Star<T> {
             _ => Vec::new(),
         };
         let next_round = self.announced_round(level);
-        let lead = self.lead().filter(|_| level == Level::Group);
+        let lead = self.exchange_lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
-        if wants == Wants::Answer {
-            // List the items that did arrive from incomplete intervals, so that the answer can omit them.
+        if expected_reply == ExpectedReply::Answer {
+            // List the items that this node already has from partially received intervals, so that the peer can omit
+            // them from its answer.
             for origin in link.incoming.origins_with_gaps() {
                 have.raise(origin, self.logs.upto(origin));
             }
         }
         link.last_sent_version = self.logs.version();
-        link.owed = None;
-        let at = link.next_stamp(now_ms);
-        if wants != Wants::Nothing {
-            link.expect_confirmation(at, wants == Wants::Answer, round_at, now);
+        link.owed_confirmation = None;
+        let timestamp = link.next_timestamp(now_ms);
+        if expected_reply != ExpectedReply::Nothing {
+            link.expect_confirmation(
+                timestamp,
+                expected_reply == ExpectedReply::Answer,
+                round_at,
+                now,
+            );
         }
         let ms_since = |since: Instant| (now - since).as_millis() as u64;
-        let echo = link.stamp_received;
-        let head = Head {
+        let echo = link.last_received_timestamp;
+        let header = Header {
             versions,
             have,
             seen: link.incoming.base,
-            wants,
+            wants: expected_reply,
             hub,
-            waited: waited.map_or(0, ms_since),
+            waited: waiting_since.map_or(0, ms_since),
             incarnation: self.origin.incarnation,
             peer: link.incarnation,
-            at,
-            echo: echo.map(|(stamp, since)| (stamp, ms_since(since))),
+            at: timestamp,
+            echo: echo.map(|(timestamp, received_at)| (timestamp, ms_since(received_at))),
             next: next_round
-                .map(|at| (at - now).as_millis() as u64)
+                .map(|round_at| (round_at - now).as_millis() as u64)
                 .filter(|&ms| ms > 0),
             lead: lead.map_or(0, |lead| lead.as_millis() as u64),
             hubs,
         };
-        let head = Some(head);
-        self.outgoing.push((peer, Gossip { news, head }));
+        let header = Some(header);
+        self.outgoing.push((
+            peer,
+            Gossip {
+                news: runs,
+                head: header,
+            },
+        ));
         self.timers.invalidate(peer);
     }
 }

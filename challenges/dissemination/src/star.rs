@@ -1,15 +1,15 @@
 //! The protocol state of one node.
 //!
-//! The protocol is a state machine without clock, network or tasks. Its rules are methods of
-//! [`Star`], one file per rule, and each file uses only those before it in the order of the crate's
-//! documentation.
+//! The protocol is a state machine with no clock, network or tasks of its own. Its rules are methods of [`StarNode`],
+//! with one module per rule. The crate documentation lists the modules in dependency order, and defines the terms
+//! *origin*, *hub* and *round*.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use crate::Windows;
-use crate::delta::Outgoing;
+use crate::delta::SendState;
 use crate::gossip::Gossip;
 use crate::groups::Groups;
 use crate::link::Links;
@@ -20,16 +20,17 @@ use crate::timers::Timers;
 use crate::timetable::Timetable;
 use crate::vector::Origin;
 
-/// How long after starting a node sends a hello, if it has not heard from its hub. A hub sends one if it has not heard
-/// from any node. Under load, the first round arrives earlier, since it is sent 300 ms after the start.
-const HELLO_AFTER: Duration = Duration::from_millis(600);
+/// The time from startup until a node sends a hello, if it has not heard from its hub by then. A hub sends a hello if
+/// it has not heard from any node. Under load, no hello is needed, because the first round is sent 300 ms after
+/// startup.
+const HELLO_DELAY: Duration = Duration::from_millis(600);
 
-/// How long after starting a node greets the neighbors that it has not heard from. If all nodes start together, their
-/// hellos have arrived by then, unless a hop takes over 600 ms.
-const GREET_AFTER: Duration = Duration::from_millis(1200);
+/// The time from startup until a node probes the neighbors that it has not heard from. If all nodes start together,
+/// their hellos have arrived by then, unless a hop takes over 600 ms.
+const NEIGHBOR_PROBE_DELAY: Duration = Duration::from_millis(1200);
 
-/// One node's part in the star.
-pub(crate) struct Star<T: Item> {
+/// The protocol state of one node in the star topology.
+pub(crate) struct StarNode<T: Item> {
     pub(crate) me: usize,
     pub(crate) origin: Origin,
     pub(crate) windows: Windows,
@@ -41,41 +42,41 @@ pub(crate) struct Star<T: Item> {
     /// The hub that this node follows. See [`crate::hub`].
     pub(crate) hub: usize,
     pub(crate) start: Instant,
-    /// The round-trip time over all links, for links without samples.
+    /// The round-trip estimate over all links. It is the fallback for a link without samples.
     pub(crate) rtt: Rtt,
     pub(crate) uplink: Uplink,
     /// The rounds to this node's group, and those to the hubs of other groups.
-    pub(crate) group_rounds: Rounds,
-    pub(crate) hub_rounds: Rounds,
-    pub(crate) exchange: Exchange,
+    pub(crate) group_rounds: RoundState,
+    pub(crate) hub_rounds: RoundState,
+    pub(crate) exchange: ExchangeState,
     /// When this node next sends its items directly to all nodes, and the number of the last item sent that way.
-    pub(crate) direct_at: Option<Instant>,
-    pub(crate) direct_after: u64,
+    pub(crate) direct_send_at: Option<Instant>,
+    pub(crate) direct_sent_upto: u64,
     /// When this node sends a hello, unless it receives a message first.
     pub(crate) hello_at: Option<Instant>,
-    /// Whether the neighbors may have changed since this node last greeted them.
+    /// Whether the neighbors may have changed since this node last probed the silent ones.
     pub(crate) has_new_neighbors: bool,
-    /// The number of hubs that this node has lost in a row.
-    pub(crate) hubs_lost: u32,
+    /// The number of consecutive hubs that have turned out to be unreachable.
+    pub(crate) consecutive_hub_failures: u32,
     /// Messages that are ready to be sent, with their receivers.
     pub(crate) outgoing: Vec<(usize, Gossip<T>)>,
 }
 
-/// The state of the items that wait to be sent up to the hub.
+/// The state of sending items from this node to its hub.
 #[derive(Default)]
 pub(crate) struct Uplink {
-    /// The time at which items are sent to the hub, if there are any.
+    /// The time of the next message to the hub, or `None` if none is scheduled.
     pub(crate) send_at: Option<Instant>,
-    /// The time at which the oldest of these items arrived here.
+    /// The time at which the oldest unsent item arrived at this node.
     pub(crate) waiting_since: Option<Instant>,
     pub(crate) timetable: Option<Timetable>,
 }
 
 /// The state of the rounds that carry items from this node to the nodes it serves.
 #[derive(Default)]
-pub(crate) struct Rounds {
+pub(crate) struct RoundState {
     /// When the last scheduled round was sent, and the number of scheduled rounds so far.
-    pub(crate) last_round: Option<Instant>,
+    pub(crate) last_round_at: Option<Instant>,
     pub(crate) round_count: u32,
     /// The time at which an item that missed the last round should be sent.
     pub(crate) overdue_at: Option<Instant>,
@@ -85,14 +86,14 @@ pub(crate) struct Rounds {
 
 /// The state of a hub's exchange with the hubs of other groups. See [`crate::exchange`].
 #[derive(Default)]
-pub(crate) struct Exchange {
+pub(crate) struct ExchangeState {
     /// The log version up to which this group's items have been sent directly to the other hubs.
-    pub(crate) sent: u64,
-    /// The hubs of every group that has a hub other than its first node.
-    pub(crate) hubs: Vec<usize>,
+    pub(crate) sent_version: u64,
+    /// The hubs of every group that has failed over to a node other than its first.
+    pub(crate) failover_hubs: Vec<usize>,
 }
 
-/// The nodes to which a round goes.
+/// The recipients of a round, which correspond to the two levels of the topology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Level {
     /// The members of this node's group.
@@ -101,15 +102,15 @@ pub(crate) enum Level {
     Hubs,
 }
 
-impl<T: Item> Star<T> {
+impl<T: Item> StarNode<T> {
     pub(crate) fn new(
         me: usize,
-        count: usize,
+        node_count: usize,
         incarnation: u32,
         windows: Windows,
         now: Instant,
     ) -> Self {
-        let groups = Groups::new(count, windows);
+        let groups = Groups::new(node_count, windows);
         Self {
             me,
             origin: Origin {
@@ -117,7 +118,7 @@ impl<T: Item> Star<T> {
                 incarnation,
             },
             windows,
-            logs: Logs::new(count),
+            logs: Logs::new(node_count),
             groups,
             links: Links::default(),
             timers: Timers::default(),
@@ -125,21 +126,22 @@ impl<T: Item> Star<T> {
             start: now,
             rtt: Rtt::default(),
             uplink: Uplink::default(),
-            group_rounds: Rounds::default(),
-            hub_rounds: Rounds::default(),
-            exchange: Exchange::default(),
-            direct_at: None,
-            direct_after: 0,
-            hello_at: (count > 1).then(|| now + HELLO_AFTER),
-            has_new_neighbors: count > 1,
-            hubs_lost: 0,
+            group_rounds: RoundState::default(),
+            hub_rounds: RoundState::default(),
+            exchange: ExchangeState::default(),
+            direct_send_at: None,
+            direct_sent_upto: 0,
+            hello_at: (node_count > 1).then(|| now + HELLO_DELAY),
+            has_new_neighbors: node_count > 1,
+            consecutive_hub_failures: 0,
             outgoing: Vec::new(),
         }
     }
 
-    /// Returns the time at which this node greets its neighbors, if it has new ones.
-    pub(crate) fn greet_at(&self) -> Option<Instant> {
-        self.has_new_neighbors.then(|| self.start + GREET_AFTER)
+    /// Returns the time at which to probe silent neighbors, if the set of neighbors may have changed.
+    pub(crate) fn neighbor_probe_at(&self) -> Option<Instant> {
+        self.has_new_neighbors
+            .then(|| self.start + NEIGHBOR_PROBE_DELAY)
     }
 
     /// Returns all nodes but this one.
@@ -150,14 +152,14 @@ impl<T: Item> Star<T> {
 
     /// Returns the highest item number that a peer will hold for an origin once all messages in flight have arrived,
     /// whether from this node or directly from the origin.
-    pub(crate) fn expected_upto(&self, peer: usize, outgoing: &Outgoing, origin: Origin) -> u64 {
-        let sent_upto = self.logs.upto_at(origin, outgoing.sent);
+    pub(crate) fn expected_upto(&self, peer: usize, outgoing: &SendState, origin: Origin) -> u64 {
+        let sent_upto = self.logs.upto_at(origin, outgoing.sent_version);
         let extra_upto = outgoing
-            .reported
+            .reported_items
             .get(origin)
-            .max(outgoing.in_transit.get(origin));
+            .max(outgoing.in_flight.get(origin));
         let direct_upto = if !outgoing.direct_may_be_lost && self.is_sent_directly(origin, peer) {
-            self.logs.direct(origin)
+            self.logs.direct_upto(origin)
         } else {
             0
         };
@@ -168,7 +170,7 @@ impl<T: Item> Star<T> {
     /// from the hub of the origin's group to the other hubs.
     fn is_sent_directly(&self, origin: Origin, peer: usize) -> bool {
         if self.windows.direct.is_some() {
-            // This node's own items go to its hub in messages with a head.
+            // This node's own items go to its hub in regular messages with a header.
             return (origin, peer) != (self.origin, self.hub);
         }
         let in_same_group = |a, b| self.groups.in_same_group(a, b);
@@ -177,23 +179,23 @@ impl<T: Item> Star<T> {
             && !in_same_group(origin.node, peer)
     }
 
-    /// Returns the rounds of a level.
-    pub(crate) fn rounds(&self, level: Level) -> &Rounds {
+    /// Returns the round state for a level.
+    pub(crate) fn rounds(&self, level: Level) -> &RoundState {
         match level {
             Level::Group => &self.group_rounds,
             Level::Hubs => &self.hub_rounds,
         }
     }
 
-    /// Returns the rounds of a level, mutably.
-    pub(crate) fn rounds_mut(&mut self, level: Level) -> &mut Rounds {
+    /// Returns the mutable round state for a level.
+    pub(crate) fn rounds_mut(&mut self, level: Level) -> &mut RoundState {
         match level {
             Level::Group => &mut self.group_rounds,
             Level::Hubs => &mut self.hub_rounds,
         }
     }
 
-    /// Returns the level of the rounds that would go to a peer.
+    /// Returns the level to which a peer belongs, relative to this node.
     pub(crate) fn level_of(&self, peer: usize) -> Level {
         if self.groups.in_same_group(peer, self.me) {
             Level::Group
@@ -204,43 +206,51 @@ impl<T: Item> Star<T> {
 
     /// Returns the hub that a node follows, as far as this node knows.
     pub(crate) fn hub_of(&self, node: usize) -> usize {
-        let default = || self.groups.default_hub(node);
-        self.links[node].hub.unwrap_or_else(default)
+        let default_hub = || self.groups.default_hub(node);
+        self.links[node].hub.unwrap_or_else(default_hub)
     }
 
-    /// Returns, for each origin, how many items a peer lacks that are not in flight.
+    /// Returns the number of items that a peer is missing from each origin, not counting items in flight.
     pub(crate) fn missing_item_counts(&self, peer: usize) -> impl Iterator<Item = u64> {
         let outgoing = &self.links[peer].outgoing;
-        let changed = self.logs.changed_since(outgoing.sent.max(outgoing.held));
-        let missing = move |origin| {
+        let changed_origins = self
+            .logs
+            .changed_since(outgoing.sent_version.max(outgoing.scanned_version));
+        let missing_count = move |origin| {
             let upto = self.logs.upto(origin);
             upto.saturating_sub(self.expected_upto(peer, outgoing, origin))
         };
-        changed.map(missing).filter(|&missing| missing > 0)
+        changed_origins
+            .map(missing_count)
+            .filter(|&count| count > 0)
     }
 
-    /// Returns whether this node holds something that the peer lacks and that is not in flight.
+    /// Returns whether the peer is missing any of this node's items, not counting items in flight.
     pub(crate) fn has_items_for(&mut self, peer: usize) -> bool {
-        let has_items_for = self.missing_item_counts(peer).next().is_some();
-        if !has_items_for && let Some(link) = self.links.get_used_mut(peer) {
-            link.outgoing.held = self.logs.version();
+        let has_items = self.missing_item_counts(peer).next().is_some();
+        if !has_items && let Some(link) = self.links.get_used_mut(peer) {
+            link.outgoing.scanned_version = self.logs.version();
         }
-        has_items_for
+        has_items
     }
 
     /// Returns the round-trip time of a link, or the estimate over all links if this link has no samples.
     pub(crate) fn rtt(&self, peer: usize) -> Rtt {
-        let own = self.links[peer].rtt;
-        if own.mean().is_some() { own } else { self.rtt }
+        let link_rtt = self.links[peer].rtt;
+        if link_rtt.mean().is_some() {
+            link_rtt
+        } else {
+            self.rtt
+        }
     }
 
     /// Returns the milliseconds since this node's start.
-    pub(crate) fn ms(&self, now: Instant) -> u64 {
+    pub(crate) fn elapsed_ms(&self, now: Instant) -> u64 {
         (now - self.start).as_millis() as u64
     }
 }
 
-/// Returns whether something is due.
-pub(crate) fn is_due(at: Option<Instant>, now: Instant) -> bool {
-    at.is_some_and(|at| at <= now)
+/// Returns whether `deadline` is set and has been reached.
+pub(crate) fn is_due(deadline: Option<Instant>, now: Instant) -> bool {
+    deadline.is_some_and(|deadline| deadline <= now)
 }

@@ -1,4 +1,4 @@
-//! The times at which something is due on each link.
+//! Tracks the next deadline of each link to a peer.
 //!
 //! The hub of a large cluster has many links, and an event usually changes only one. A link's deadline is therefore
 //! recomputed only when that link changes.
@@ -7,23 +7,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::time::Instant;
 
-/// The earliest time at which something is due on each link.
+/// A priority queue with the earliest deadline of each link.
 #[derive(Default)]
 pub(crate) struct Timers {
     queue: BTreeSet<(Instant, usize)>,
     by_peer: BTreeMap<usize, Instant>,
-    /// The peers whose times have to be computed again.
+    /// The peers whose deadlines must be recomputed.
     stale: BTreeSet<usize>,
     all_stale: bool,
 }
 
 impl Timers {
-    /// Records that a link has changed.
+    /// Marks a link's deadline as stale.
     pub(crate) fn invalidate(&mut self, peer: usize) {
         self.stale.insert(peer);
     }
 
-    /// Records a change on which the times of all links depend.
+    /// Marks the deadlines of all links as stale.
     pub(crate) fn invalidate_all(&mut self) {
         self.all_stale = true;
     }
@@ -35,26 +35,26 @@ impl Timers {
     }
 
     /// Sets the deadline of a link.
-    pub(crate) fn set(&mut self, peer: usize, at: Option<Instant>) {
-        let previous = match at {
-            Some(at) => self.by_peer.insert(peer, at),
+    pub(crate) fn set(&mut self, peer: usize, deadline: Option<Instant>) {
+        let previous = match deadline {
+            Some(deadline) => self.by_peer.insert(peer, deadline),
             None => self.by_peer.remove(&peer),
         };
         if let Some(previous) = previous {
             self.queue.remove(&(previous, peer));
         }
-        self.queue.extend(at.map(|at| (at, peer)));
+        self.queue.extend(deadline.map(|deadline| (deadline, peer)));
     }
 
     /// Returns the earliest deadline of any link.
-    pub(crate) fn first(&self) -> Option<Instant> {
-        self.queue.first().map(|(at, _)| *at)
+    pub(crate) fn earliest_deadline(&self) -> Option<Instant> {
+        self.queue.first().map(|(deadline, _)| *deadline)
     }
 
-    /// Returns the peers on whose links something is due, in the order of the list of nodes.
-    pub(crate) fn due(&self, now: Instant) -> Vec<usize> {
-        let due = self.queue.range(..=(now, usize::MAX));
-        let mut peers: Vec<usize> = due.map(|(_, peer)| *peer).collect();
+    /// Returns the peers whose deadlines have been reached, sorted by node index.
+    pub(crate) fn due_peers(&self, now: Instant) -> Vec<usize> {
+        let due_entries = self.queue.range(..=(now, usize::MAX));
+        let mut peers: Vec<usize> = due_entries.map(|(_, peer)| *peer).collect();
         peers.sort_unstable();
         peers
     }

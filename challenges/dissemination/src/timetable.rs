@@ -1,73 +1,75 @@
-//! Tracks a hub's schedule, so that a node can time its messages to arrive just before the hub sends a round.
+//! Tracks a hub's schedule, so that a node can time its messages to arrive just before the hub sends a round (its
+//! periodic batch to all nodes).
 //!
-//! An item that reaches the hub early waits there for the next round. It may as well wait at its
-//! own node, where other items can join it in the same message. So a node sends as late as it can.
-//! This delays nothing and saves up to half of the messages to the hub.
+//! An item that reaches the hub early waits there for the next round. The item might as well wait at the sending node,
+//! where it can be batched with later items. Each node therefore sends as late as it can. This adds no latency and
+//! saves up to half of the messages to the hub.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::rtt::Range;
+use crate::rtt::RttRange;
 
-/// How long before a round is sent messages should arrive, in addition to the spread of the link's round-trip times.
-/// Real processes run a few milliseconds late. Each millisecond of margin costs an occasional extra message; see
-/// [`Timetable::send_at`].
+/// A safety margin: messages should reach the hub this long before it sends a round. The spread of the link's
+/// round-trip times is added to this margin. It is needed because real processes run a few milliseconds late. Each
+/// millisecond of margin costs an occasional extra message; see [`Timetable::send_at`].
 const MARGIN: Duration = Duration::from_millis(8);
 
-/// The minimum time by which a message must arrive before a round is sent to be included in it. A message that would
-/// arrive later waits for the next round.
+/// To be included in a round, a message must reach the hub at least this long before the round is sent. A message that
+/// would arrive later waits for the next round.
 const MIN_LEAD: Duration = Duration::from_millis(1);
 
 /// If rounds are at most this far apart, a message that misses the margin waits for the next round. That adds little
 /// delay, whereas sending immediately would cost several messages per round under load.
 const MAX_SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The times of a hub's rounds, as its last round announced them.
+/// A hub's schedule, as announced in its latest round.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timetable {
-    /// The time at which the items of the next round arrive at this node, if there are any.
-    pub(crate) next: Instant,
+    /// The time at which the next round will reach this node, provided that the hub has items to send.
+    pub(crate) next_arrival: Instant,
     /// The time between two rounds.
     pub(crate) interval: Duration,
     /// The recent round-trip times to the hub.
-    pub(crate) rtt: Range,
-    /// The time before a round at which the hub sends items to other hubs.
-    pub(crate) lead: Duration,
+    pub(crate) rtt: RttRange,
+    /// How long before each round the hub sends its items to other hubs.
+    pub(crate) exchange_lead: Duration,
 }
 
-/// Returns the time by which a message should arrive before it is needed.
-fn margin(rtt: Range) -> Duration {
+/// Returns the total safety margin for a link with these round-trip times.
+fn margin(rtt: RttRange) -> Duration {
     rtt.spread() + MARGIN
 }
 
 /// Returns how long it takes for all messages of a round between hubs to arrive.
-pub(crate) fn exchange_duration(rtt: Range) -> Duration {
+pub(crate) fn exchange_duration(rtt: RttRange) -> Duration {
     rtt.longest / 2 + margin(rtt)
 }
 
 impl Timetable {
-    /// Returns when to send the items that are waiting at `now`: as late as is safe for the next round. Items that miss
-    /// that time but may still catch the round are sent immediately, unless rounds are short. At worst, that costs one
-    /// message.
+    /// Returns the time at which to send the pending items: the latest time that is safe for the next round. If that
+    /// time has passed but the items may still make the round, they are sent immediately, unless the round interval is
+    /// short. At worst, sending immediately costs one extra message.
     pub(crate) fn send_at(&self, now: Instant) -> Instant {
         let (margin, expiry) = (margin(self.rtt), self.expiry());
         if now >= expiry || !self.is_reliable() {
             return now;
         }
-        let shortest = self.rtt.shortest + self.lead;
-        let lead = shortest + margin;
-        let safe_round = self.round_after(now + lead);
-        let may_catch_earlier = self.round_after(now + shortest + MIN_LEAD) < safe_round;
-        if may_catch_earlier && self.interval > MAX_SHORT_INTERVAL {
+        let min_lead = self.rtt.shortest + self.exchange_lead;
+        let safe_lead = min_lead + margin;
+        let safe_round = self.round_after(now + safe_lead);
+        let may_make_earlier_round = self.round_after(now + min_lead + MIN_LEAD) < safe_round;
+        if may_make_earlier_round && self.interval > MAX_SHORT_INTERVAL {
             return now;
         }
-        (safe_round - lead).min(expiry).max(now)
+        (safe_round - safe_lead).min(expiry).max(now)
     }
 
-    /// Returns the time after which a missing round means that the hub is idle. An idle hub forwards items immediately.
+    /// Returns the time at which this timetable expires. If no round has arrived by then, the hub is idle. An idle hub
+    /// forwards items immediately.
     pub(crate) fn expiry(&self) -> Instant {
-        self.next + margin(self.rtt)
+        self.next_arrival + margin(self.rtt)
     }
 
     /// Returns whether latency is steady enough to predict arrivals.
@@ -77,21 +79,21 @@ impl Timetable {
 
     /// Returns the time at which the hub is expected to send its next round.
     pub(crate) fn next_send_time(&self) -> Instant {
-        self.next - self.rtt.longest / 2
+        self.next_arrival - self.rtt.longest / 2
     }
 
-    /// Returns the expected arrival of the round that confirms a message sent at `sent`.
-    pub(crate) fn confirmed_at(&self, sent: Instant) -> Instant {
-        self.round_after(sent + self.rtt.longest + MARGIN)
+    /// Returns the expected arrival time of the round that will confirm a message sent at `sent_at`.
+    pub(crate) fn confirmed_at(&self, sent_at: Instant) -> Instant {
+        self.round_after(sent_at + self.rtt.longest + MARGIN)
     }
 
-    /// Returns the arrival of the first round that arrives no earlier than `earliest`.
+    /// Returns the first round arrival time at or after `earliest`.
     fn round_after(&self, earliest: Instant) -> Instant {
-        let mut at = self.next;
-        while at < earliest {
-            at += self.interval;
+        let mut arrival = self.next_arrival;
+        while arrival < earliest {
+            arrival += self.interval;
         }
-        at
+        arrival
     }
 }
 
@@ -103,16 +105,17 @@ mod tests {
         Duration::from_millis(count)
     }
 
-    /// A round arrives in 400 ms; the hub is 100 ms away, so the hub sends the round in 300 ms.
+    /// Returns a timetable whose next round arrives in 400 ms. The hub is 100 ms away, so it sends that round in 300
+    /// ms.
     fn timetable(now: Instant, spread: Duration) -> Timetable {
         Timetable {
-            next: now + ms(400),
+            next_arrival: now + ms(400),
             interval: ms(400),
-            rtt: Range {
+            rtt: RttRange {
                 shortest: ms(200),
                 longest: ms(200) + spread,
             },
-            lead: ms(0),
+            exchange_lead: ms(0),
         }
     }
 
@@ -129,42 +132,42 @@ mod tests {
     #[test]
     fn message_arrives_before_the_hub_sends_to_other_hubs() {
         let now = Instant::now();
-        let group = Timetable {
-            lead: ms(108),
+        let with_exchange = Timetable {
+            exchange_lead: ms(108),
             ..timetable(now, ms(0))
         };
-        assert_eq!(group.send_at(now), now + ms(84));
-        assert_eq!(group.send_at(now + ms(91)), now + ms(91));
-        assert_eq!(group.send_at(now + ms(92)), now + ms(408));
+        assert_eq!(with_exchange.send_at(now), now + ms(84));
+        assert_eq!(with_exchange.send_at(now + ms(91)), now + ms(91));
+        assert_eq!(with_exchange.send_at(now + ms(92)), now + ms(408));
     }
 
     #[test]
-    fn message_that_may_still_catch_the_round_is_sent_at_once() {
+    fn message_within_the_margin_is_sent_immediately() {
         let now = Instant::now();
         let jittery = timetable(now, ms(30));
-        for late in [163, 180, 199] {
-            assert_eq!(jittery.send_at(now + ms(late)), now + ms(late));
+        for delay_ms in [163, 180, 199] {
+            assert_eq!(jittery.send_at(now + ms(delay_ms)), now + ms(delay_ms));
         }
     }
 
     #[test]
-    fn message_after_the_cutoff_of_short_rounds_waits_for_the_next() {
+    fn late_message_waits_if_rounds_are_short() {
         let now = Instant::now();
-        let short = Timetable {
-            next: now + ms(50),
+        let short_rounds = Timetable {
+            next_arrival: now + ms(50),
             interval: ms(50),
-            rtt: Range {
+            rtt: RttRange {
                 shortest: ms(0),
                 longest: ms(0),
             },
-            lead: ms(0),
+            exchange_lead: ms(0),
         };
-        assert_eq!(short.send_at(now + ms(42)), now + ms(42));
-        assert_eq!(short.send_at(now + ms(43)), now + ms(58));
+        assert_eq!(short_rounds.send_at(now + ms(42)), now + ms(42));
+        assert_eq!(short_rounds.send_at(now + ms(43)), now + ms(58));
     }
 
     #[test]
-    fn message_that_missed_the_round_waits_for_the_next() {
+    fn late_message_waits_until_the_timetable_expires() {
         let now = Instant::now();
         // The message does not wait for the following round at 700 ms. If no round has arrived by 400 ms, the hub is
         // idle, so the message is sent then.
@@ -173,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn message_to_an_idle_hub_or_over_an_erratic_link_is_sent_at_once() {
+    fn idle_hub_or_high_jitter_causes_immediate_send() {
         let now = Instant::now();
         let later = now + ms(408);
         assert_eq!(timetable(now, ms(0)).send_at(later), later);
@@ -181,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn confirmation_is_expected_with_the_first_round_certain_to_carry_it() {
+    fn expected_confirmation_time_assumes_the_longest_rtt() {
         let now = Instant::now();
         let jittery = timetable(now, ms(30));
         assert_eq!(jittery.confirmed_at(now + ms(162)), now + ms(400));

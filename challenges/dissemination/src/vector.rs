@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The source of items: one incarnation of one node.
+/// The publisher of items: one node during one incarnation, from startup to crash.
 ///
 /// A node that is killed loses its log, so after a restart it cannot continue the numbering. It
 /// begins a new log under another `incarnation`, chosen at random.
@@ -14,7 +14,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub struct Origin {
     /// The node's index in the cluster's node list.
     pub node: usize,
-    /// A number that differs from one start of the node to the next.
+    /// A number that changes every time the node starts.
     pub incarnation: u32,
 }
 
@@ -50,14 +50,14 @@ impl Vector {
         }
     }
 
-    /// Raises all entries to those of `other`.
+    /// Sets each entry to the maximum of itself and the corresponding entry in `other`.
     pub fn merge(&mut self, other: &Self) {
         for (&origin, &upto) in &other.0 {
             self.raise(origin, upto);
         }
     }
 
-    /// Returns all entries, in the order of their origins.
+    /// Returns all entries, sorted by origin.
     pub fn entries(&self) -> impl Iterator<Item = (Origin, u64)> {
         self.0.iter().map(|(&origin, &upto)| (origin, upto))
     }

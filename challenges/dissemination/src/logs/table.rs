@@ -7,20 +7,21 @@ use std::ops::{Index, IndexMut};
 use crate::log::Item;
 use crate::vector::Origin;
 
-/// One origin's log.
+/// The items published by one origin (one incarnation of one node).
 pub(super) struct Log<T: Item> {
     pub(super) origin: Origin,
+    /// The highest item number in the log.
     pub(super) upto: u64,
     /// The version at which this log last changed.
-    pub(super) changed: u64,
-    /// The highest item number that is sent directly: from the origin to all nodes, or from the hub of its group to
-    /// other hubs.
-    pub(super) direct: u64,
-    /// The items, in ascending order. Replaced items tend to be the oldest, so removal at the front is cheap.
+    pub(super) changed_version: u64,
+    /// The highest item number that has been sent directly, either from the origin to all nodes or from the origin's
+    /// hub to the other hubs.
+    pub(super) direct_upto: u64,
+    /// The items, in ascending order. Superseded items tend to be the oldest, so removal at the front is cheap.
     pub(super) items: VecDeque<StoredItem<T>>,
-    /// The previous and the next log in the list that is ordered by last change.
-    pub(super) before: Option<Position>,
-    pub(super) after: Option<Position>,
+    /// The neighbors in a doubly linked list of all logs, ordered by last change.
+    pub(super) prev: Option<Position>,
+    pub(super) next: Option<Position>,
     /// The log of another incarnation of the same node.
     pub(super) other_incarnation: Option<Position>,
 }
@@ -31,7 +32,7 @@ pub(super) struct Log<T: Item> {
 pub(super) struct Position(NonZeroU32);
 
 impl Position {
-    fn of(index: usize) -> Self {
+    fn from_index(index: usize) -> Self {
         let position = u32::try_from(index + 1).ok().and_then(NonZeroU32::new);
         Self(position.expect("the number of origins fits into 32 bits"))
     }
@@ -51,11 +52,11 @@ pub(super) struct StoredItem<T> {
 
 impl<T: Item> Log<T> {
     pub(super) fn remove(&mut self, number: u64) {
-        if let Ok(position) = self
+        if let Ok(index) = self
             .items
             .binary_search_by_key(&number, |stored| stored.number)
         {
-            self.items.remove(position);
+            self.items.remove(index);
         }
     }
 
@@ -73,7 +74,7 @@ impl<T: Item> Log<T> {
 pub(super) struct Table<T: Item>(Vec<Vec<Log<T>>>);
 
 /// The number of logs in a chunk.
-const CHUNK: usize = 16;
+const CHUNK_SIZE: usize = 16;
 
 impl<T: Item> Table<T> {
     pub(super) fn new() -> Self {
@@ -81,13 +82,13 @@ impl<T: Item> Table<T> {
     }
 
     pub(super) fn push(&mut self, log: Log<T>) -> Position {
-        if self.0.last().is_none_or(|chunk| chunk.len() == CHUNK) {
-            self.0.push(Vec::with_capacity(CHUNK));
+        if self.0.last().is_none_or(|chunk| chunk.len() == CHUNK_SIZE) {
+            self.0.push(Vec::with_capacity(CHUNK_SIZE));
         }
-        let chunk = self.0.len() - 1;
-        let logs = &mut self.0[chunk];
+        let chunk_index = self.0.len() - 1;
+        let logs = &mut self.0[chunk_index];
         logs.push(log);
-        Position::of(chunk * CHUNK + logs.len() - 1)
+        Position::from_index(chunk_index * CHUNK_SIZE + logs.len() - 1)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Log<T>> {
@@ -99,12 +100,12 @@ impl<T: Item> Index<Position> for Table<T> {
     type Output = Log<T>;
 
     fn index(&self, position: Position) -> &Log<T> {
-        &self.0[position.index() / CHUNK][position.index() % CHUNK]
+        &self.0[position.index() / CHUNK_SIZE][position.index() % CHUNK_SIZE]
     }
 }
 
 impl<T: Item> IndexMut<Position> for Table<T> {
     fn index_mut(&mut self, position: Position) -> &mut Log<T> {
-        &mut self.0[position.index() / CHUNK][position.index() % CHUNK]
+        &mut self.0[position.index() / CHUNK_SIZE][position.index() % CHUNK_SIZE]
     }
 }

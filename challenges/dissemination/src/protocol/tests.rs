@@ -12,77 +12,77 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::Windows;
-use crate::gossip::{Gossip, Head};
+use crate::gossip::{Gossip, Header};
 use crate::log::Item;
-use crate::star::Star;
+use crate::star::StarNode;
 use crate::vector::Origin;
 
 const HOP: Duration = Duration::from_millis(100);
 const WINDOWS: Windows = Windows::every(Duration::from_millis(400));
 
-/// Decides whether a message is lost, by time, sender and receiver.
-type Faults = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
+/// Decides whether a message is lost, given its send time, sender and receiver.
+type LossPredicate = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
 
 struct Cluster<T: Item> {
-    stars: Vec<Star<T>>,
+    nodes: Vec<StarNode<T>>,
     /// The items that each node received, in order.
     received: Vec<Vec<(Origin, T)>>,
-    /// The arrival time of each of these items.
+    /// The arrival time of each item in `received`.
     received_at: Vec<Vec<Instant>>,
     /// The time at which each item was published, in order.
     published_at: Vec<Instant>,
     /// Messages in flight, keyed by arrival time and sequence number.
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
-    sent: u64,
+    sent_count: u64,
     /// The number of messages that each node has sent or received.
     message_counts: Vec<u64>,
     start: Instant,
     now: Instant,
-    is_lost: Faults,
+    is_lost: LossPredicate,
     /// The maximum random delay and the fixed delay that are added to `HOP`.
     jitter: Duration,
-    delay: Duration,
+    extra_delay: Duration,
     rng: ChaCha8Rng,
 }
 
 impl<T: Item> Cluster<T> {
-    fn new(count: usize, windows: Windows, seed: u64) -> Self {
+    fn new(node_count: usize, windows: Windows, seed: u64) -> Self {
         let now = Instant::now();
-        let star = |me| Star::new(me, count, 7, windows, now);
+        let new_node = |me| StarNode::new(me, node_count, 7, windows, now);
         Self {
-            stars: (0..count).map(star).collect(),
-            received: (0..count).map(|_| Vec::new()).collect(),
-            received_at: vec![Vec::new(); count],
+            nodes: (0..node_count).map(new_node).collect(),
+            received: (0..node_count).map(|_| Vec::new()).collect(),
+            received_at: vec![Vec::new(); node_count],
             published_at: Vec::new(),
             in_flight: BTreeMap::new(),
-            sent: 0,
-            message_counts: vec![0; count],
+            sent_count: 0,
+            message_counts: vec![0; node_count],
             start: now,
             now,
             is_lost: Box::new(|_, _, _, _| false),
             jitter: Duration::ZERO,
-            delay: Duration::ZERO,
+            extra_delay: Duration::ZERO,
             rng: ChaCha8Rng::seed_from_u64(seed),
         }
     }
 
     fn publish(&mut self, node: usize, item: T) {
         self.published_at.push(self.now);
-        self.stars[node].publish(item, self.now);
+        self.nodes[node].publish(item, self.now);
     }
 
     /// Collects the messages that the nodes send now, and puts them on the network.
-    fn send(&mut self) {
-        for node in 0..self.stars.len() {
-            for (peer, gossip) in self.stars[node].act(self.now) {
-                self.sent += 1;
+    fn send_pending_messages(&mut self) {
+        for node in 0..self.nodes.len() {
+            for (peer, gossip) in self.nodes[node].poll_outgoing(self.now) {
+                self.sent_count += 1;
                 self.message_counts[node] += 1;
-                let at = self.now - self.start;
-                if (self.is_lost)(at, node, peer, &mut self.rng) {
+                let elapsed = self.now - self.start;
+                if (self.is_lost)(elapsed, node, peer, &mut self.rng) {
                     continue;
                 }
                 let jitter = self.jitter.mul_f64(self.rng.random());
-                let key = (self.now + HOP + self.delay + jitter, self.sent);
+                let key = (self.now + HOP + self.extra_delay + jitter, self.sent_count);
                 self.in_flight.insert(key, (node, peer, gossip));
             }
         }
@@ -91,15 +91,19 @@ impl<T: Item> Cluster<T> {
     /// Runs the cluster until `end`, measured from the start. Returns whether any message was sent.
     fn run_until(&mut self, end: Duration) -> bool {
         let end = self.start + end;
-        let sent_before = self.sent;
+        let sent_before = self.sent_count;
         loop {
-            self.send();
-            let arrival = self.in_flight.keys().next().map(|(at, _)| *at);
-            let timer = self.stars.iter().filter_map(Star::wake_at).min();
+            self.send_pending_messages();
+            let arrival = self
+                .in_flight
+                .keys()
+                .next()
+                .map(|(arrival_time, _)| *arrival_time);
+            let timer = self.nodes.iter().filter_map(StarNode::next_deadline).min();
             let next = arrival.into_iter().chain(timer).min();
             let Some(next) = next.filter(|next| *next <= end) else {
                 self.now = end;
-                return self.sent > sent_before;
+                return self.sent_count > sent_before;
             };
             assert!(next > self.now || Some(next) == arrival, "a node spins");
             self.now = next.max(self.now);
@@ -108,7 +112,7 @@ impl<T: Item> Cluster<T> {
             {
                 let (from, to, gossip) = entry.remove();
                 self.message_counts[to] += 1;
-                let received = self.stars[to].receive(from, gossip, self.now);
+                let received = self.nodes[to].receive(from, gossip, self.now);
                 self.received_at[to].extend(received.iter().map(|_| self.now));
                 self.received[to].extend(received);
             }
@@ -116,8 +120,8 @@ impl<T: Item> Cluster<T> {
     }
 
     fn has_converged(&self) -> bool {
-        let first = self.stars[0].logs.vector();
-        self.stars.iter().all(|star| star.logs.vector() == first)
+        let first = self.nodes[0].logs.vector();
+        self.nodes.iter().all(|state| state.logs.vector() == first)
     }
 }
 
@@ -129,11 +133,11 @@ impl Cluster<i64> {
             .iter()
             .flatten()
             .zip(self.received_at.iter().flatten());
-        let times = arrivals.filter_map(|((_, item), at)| {
-            let published = self.published_at[*item as usize - 1];
-            (published >= since).then(|| *at - published)
+        let latencies = arrivals.filter_map(|((_, item), received_at)| {
+            let published_at = self.published_at[*item as usize - 1];
+            (published_at >= since).then(|| *received_at - published_at)
         });
-        times.max().expect("an item arrived")
+        latencies.max().expect("an item arrived")
     }
 }
 
@@ -142,30 +146,33 @@ fn secs(count: u64) -> Duration {
 }
 
 #[test]
-fn items_under_loss_and_reordering_arrive_once_and_in_order() {
+fn items_arrive_once_and_in_order_despite_loss_and_reordering() {
     for seed in 0..20 {
         let mut cluster = Cluster::<i64>::new(7, WINDOWS, seed);
         cluster.jitter = Duration::from_millis(300);
-        cluster.is_lost = Box::new(|at, _, _, rng| at < secs(20) && rng.random_bool(0.1));
-        let mut published = 0;
+        cluster.is_lost = Box::new(|elapsed, _, _, rng| elapsed < secs(20) && rng.random_bool(0.1));
+        let mut published_count = 0;
         for step in 1..=100 {
             let node = cluster.rng.random_range(0..7);
             cluster.publish(node, step);
-            published += 1;
+            published_count += 1;
             cluster.run_until(Duration::from_millis(200) * step as u32);
         }
         cluster.run_until(secs(60));
         assert!(cluster.has_converged(), "seed {seed}");
         for (node, received) in cluster.received.iter().enumerate() {
-            let own = cluster.stars[node]
+            let own_item_count = cluster.nodes[node]
                 .logs
                 .vector()
-                .get(cluster.stars[node].origin);
-            assert_eq!(received.len() as u64 + own, published);
-            let mut last = BTreeMap::new();
+                .get(cluster.nodes[node].origin);
+            assert_eq!(received.len() as u64 + own_item_count, published_count);
+            let mut last_item_by_origin = BTreeMap::new();
             for (origin, item) in received {
-                let before = last.insert(*origin, *item);
-                assert!(before < Some(*item), "{before:?} before {item}");
+                let previous_item = last_item_by_origin.insert(*origin, *item);
+                assert!(
+                    previous_item < Some(*item),
+                    "{previous_item:?} before {item}"
+                );
             }
         }
     }
@@ -175,13 +182,13 @@ fn items_under_loss_and_reordering_arrive_once_and_in_order() {
 fn single_item_takes_two_hops_and_one_confirmation_per_link() {
     let mut cluster = Cluster::new(5, WINDOWS, 0);
     cluster.run_until(secs(5));
-    let hellos = cluster.sent;
+    let startup_message_count = cluster.sent_count;
     cluster.publish(3, 1_i64);
     cluster.run_until(secs(5) + 2 * HOP);
     assert!(cluster.has_converged());
     cluster.run_until(secs(10));
     assert_eq!(
-        cluster.sent - hellos,
+        cluster.sent_count - startup_message_count,
         1 + 4 + 4,
         "one message up, four down, four confirmations"
     );
@@ -192,48 +199,49 @@ fn single_item_takes_two_hops_and_one_confirmation_per_link() {
 }
 
 #[test]
-fn nodes_cut_off_from_the_hub_agree_on_another_hub() {
+fn partitioned_nodes_agree_on_a_new_hub() {
     let mut cluster = Cluster::<i64>::new(6, WINDOWS, 0);
-    cluster.is_lost =
-        Box::new(|at, from, to, _| at > secs(2) && at < secs(20) && (from < 3) != (to < 3));
+    cluster.is_lost = Box::new(|elapsed, from, to, _| {
+        elapsed > secs(2) && elapsed < secs(20) && (from < 3) != (to < 3)
+    });
     for step in 0..40_u64 {
         cluster.publish((step % 6) as usize, step as i64);
         cluster.run_until(Duration::from_millis(500) * (step as u32 + 1));
     }
-    let hubs: Vec<usize> = cluster.stars.iter().map(Star::hub).collect();
+    let hubs: Vec<usize> = cluster.nodes.iter().map(StarNode::hub).collect();
     assert_eq!(hubs, [0, 0, 0, 3, 3, 3]);
     assert!(!cluster.has_converged());
     cluster.run_until(secs(22));
     assert!(cluster.has_converged(), "two seconds after the heal");
     cluster.run_until(secs(40));
-    let hubs: BTreeSet<usize> = cluster.stars.iter().map(Star::hub).collect();
+    let hubs: BTreeSet<usize> = cluster.nodes.iter().map(StarNode::hub).collect();
     assert_eq!(hubs, BTreeSet::from([0]), "all follow one hub again");
 }
 
 #[test]
-fn long_backlog_arrives_in_messages_of_limited_size() {
+fn large_backlog_is_split_into_bounded_messages() {
     let mut cluster = Cluster::new(3, WINDOWS, 0);
-    cluster.is_lost = Box::new(|at, from, to, _| at < secs(10) && (from == 2 || to == 2));
+    cluster.is_lost = Box::new(|elapsed, from, to, _| elapsed < secs(10) && (from == 2 || to == 2));
     for item in 0..10_000_i64 {
         cluster.publish(1, item);
     }
     cluster.run_until(secs(10));
     assert!(cluster.received[2].is_empty());
     while !cluster.has_converged() {
-        cluster.send();
-        let largest = cluster
+        cluster.send_pending_messages();
+        let max_size = cluster
             .in_flight
             .values()
-            .map(|(_, _, gossip)| gossip.len())
+            .map(|(_, _, gossip)| gossip.item_count())
             .max();
-        assert!(largest.unwrap_or(0) <= crate::send::MAX_ITEMS);
-        let at = cluster.now - cluster.start + Duration::from_millis(10);
-        cluster.run_until(at);
-        assert!(at < secs(20), "the backlog takes too long");
+        assert!(max_size.unwrap_or(0) <= crate::send::MAX_ITEMS);
+        let elapsed = cluster.now - cluster.start + Duration::from_millis(10);
+        cluster.run_until(elapsed);
+        assert!(elapsed < secs(20), "the backlog takes too long");
     }
 }
 
-/// A total that replaces the former totals of its node.
+/// A running total. Each one supersedes the earlier totals from the same node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Total(u64);
 
@@ -246,7 +254,7 @@ impl Item for Total {
 }
 
 #[test]
-fn replaced_items_are_dropped_on_every_node() {
+fn superseded_items_are_dropped_on_every_node() {
     let mut cluster = Cluster::new(3, WINDOWS, 0);
     for total in 0..1000 {
         cluster.publish(1, Total(total));
@@ -254,8 +262,8 @@ fn replaced_items_are_dropped_on_every_node() {
     }
     cluster.run_until(secs(20));
     assert!(cluster.has_converged());
-    for star in &cluster.stars {
-        assert_eq!(star.logs.count(), 1);
+    for state in &cluster.nodes {
+        assert_eq!(state.logs.item_count(), 1);
     }
     assert_eq!(
         cluster.received[2].last().map(|(_, value)| value),
@@ -265,7 +273,7 @@ fn replaced_items_are_dropped_on_every_node() {
 
 #[test]
 fn restarted_node_receives_the_full_state() {
-    for victim in [0, 2] {
+    for restarted_node in [0, 2] {
         let mut cluster = Cluster::<i64>::new(4, WINDOWS, 0);
         for item in 0..100 {
             cluster.publish((item % 4) as usize, item);
@@ -273,15 +281,15 @@ fn restarted_node_receives_the_full_state() {
         cluster.run_until(secs(5));
         assert!(cluster.has_converged());
         let now = cluster.now;
-        cluster.stars[victim] = Star::new(victim, 4, 8, WINDOWS, now);
-        cluster.received[victim].clear();
+        cluster.nodes[restarted_node] = StarNode::new(restarted_node, 4, 8, WINDOWS, now);
+        cluster.received[restarted_node].clear();
         cluster.run_until(secs(10));
         assert_eq!(
-            cluster.received[victim].len(),
+            cluster.received[restarted_node].len(),
             100,
-            "n{victim}, its own items too"
+            "n{restarted_node}, its own items too"
         );
-        cluster.publish(victim, 100);
+        cluster.publish(restarted_node, 100);
         cluster.run_until(secs(15));
         assert!(cluster.has_converged());
         assert!(
@@ -291,46 +299,48 @@ fn restarted_node_receives_the_full_state() {
     }
 }
 
-/// The hub has all of node 2's items but none of its acknowledgements, so the hub's message omits those items. A new
-/// incarnation of node 2 does not have them.
+/// The hub has received all of node 2's items but no acknowledgements from node 2, so its messages omit those items.
+/// After a restart, node 2 no longer has the items.
 #[test]
 fn message_for_an_earlier_incarnation_is_not_acknowledged() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
-    cluster.is_lost = Box::new(|at, from, to, _| match (from, to) {
-        (0, 2) => at < secs(3),
-        (2, 0) => (secs(3)..secs(8)).contains(&at),
+    cluster.is_lost = Box::new(|elapsed, from, to, _| match (from, to) {
+        (0, 2) => elapsed < secs(3),
+        (2, 0) => (secs(3)..secs(8)).contains(&elapsed),
         _ => false,
     });
     for item in 0..5 {
         cluster.publish(2, item);
     }
     cluster.run_until(secs(3));
-    cluster.stars[2] = Star::new(2, 3, 8, WINDOWS, cluster.now);
+    cluster.nodes[2] = StarNode::new(2, 3, 8, WINDOWS, cluster.now);
     cluster.received[2].clear();
     cluster.run_until(secs(20));
     assert!(cluster.has_converged());
     assert_eq!(cluster.received[2].len(), 5);
 }
 
-/// The late message makes the hub discard its state for the restarted node.
+/// A delayed message from before a node's restart makes the hub discard its state for that node.
 #[test]
-fn late_message_of_an_earlier_incarnation_does_not_stop_delivery() {
+fn delayed_pre_restart_message_does_not_block_delivery() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
     cluster.run_until(secs(2));
     cluster.publish(1, 0);
-    cluster.send();
-    let late = cluster
+    cluster.send_pending_messages();
+    let delayed_message = cluster
         .in_flight
         .values()
         .find(|(from, to, _)| (*from, *to) == (1, 0));
-    let (.., late) = late.expect("node 1 sends its item to the hub").clone();
-    cluster.stars[1] = Star::new(1, 3, 8, WINDOWS, cluster.now);
+    let (.., delayed_message) = delayed_message
+        .expect("node 1 sends its item to the hub")
+        .clone();
+    cluster.nodes[1] = StarNode::new(1, 3, 8, WINDOWS, cluster.now);
     for item in 1..5 {
         cluster.publish(1, item);
         cluster.publish(2, item);
         cluster.run_until(secs(2 + item as u64));
     }
-    cluster.stars[0].receive(1, late, cluster.now);
+    cluster.nodes[0].receive(1, delayed_message, cluster.now);
     cluster.publish(1, 5);
     cluster.publish(2, 5);
     cluster.run_until(secs(20));
@@ -352,22 +362,22 @@ fn message_lists_only_changed_logs() {
     cluster.publish(7, 50);
     let mut sizes = Vec::new();
     for step in 0..100 {
-        cluster.send();
+        cluster.send_pending_messages();
         let messages = cluster.in_flight.values();
         sizes.extend(messages.map(|(_, _, gossip)| serde_json::to_string(gossip).unwrap().len()));
         cluster.run_until(secs(10) + Duration::from_millis(50) * step);
     }
     assert!(cluster.has_converged());
-    let largest = sizes.into_iter().max();
+    let max_size = sizes.into_iter().max();
     assert!(
-        largest.is_some_and(|value| value < 250),
-        "{largest:?} bytes"
+        max_size.is_some_and(|value| value < 250),
+        "{max_size:?} bytes"
     );
 }
 
 /// 5,000 items published within one direct-send window do not fit into one message.
 #[test]
-fn burst_larger_than_a_message_is_sent_directly_in_full() {
+fn direct_send_delivers_a_multi_message_burst() {
     let mut cluster = Cluster::new(4, Windows::swift(), 0);
     cluster.run_until(secs(5));
     for item in 0..5000_i64 {
@@ -379,48 +389,48 @@ fn burst_larger_than_a_message_is_sent_directly_in_full() {
     }
 }
 
-/// A message that takes longer than planned misses its round. Its items are sent once they have waited one round
-/// interval in total, not one interval after the missed round.
+/// A message that takes longer than planned misses the hub's round (periodic batch). The hub sends the message's items
+/// once they have waited one round interval in total, not one interval after the missed round.
 #[test]
-fn items_that_miss_their_round_are_sent_within_one_round_interval() {
+fn late_items_wait_at_most_one_round_interval() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
     let mut item = 0;
     let mut publish_until = |cluster: &mut Cluster<i64>, end| {
         while cluster.now - cluster.start < end {
             item += 1;
             cluster.publish(1 + (item % 2) as usize, item);
-            let at = cluster.now - cluster.start + Duration::from_millis(7);
-            cluster.run_until(at);
+            let elapsed = cluster.now - cluster.start + Duration::from_millis(7);
+            cluster.run_until(elapsed);
         }
     };
     publish_until(&mut cluster, secs(5));
-    cluster.delay = Duration::from_millis(30);
+    cluster.extra_delay = Duration::from_millis(30);
     let late_since = cluster.now;
     publish_until(&mut cluster, secs(7));
-    let slowest = cluster.max_latency_since(late_since);
-    let bound = WINDOWS.round + 2 * (HOP + cluster.delay) + Duration::from_millis(20);
-    assert!(slowest < bound, "{slowest:?}");
+    let max_latency = cluster.max_latency_since(late_since);
+    let bound = WINDOWS.round + 2 * (HOP + cluster.extra_delay) + Duration::from_millis(20);
+    assert!(max_latency < bound, "{max_latency:?}");
 }
 
 #[test]
-fn echo_for_an_earlier_incarnation_confirms_nothing() {
+fn echo_for_an_earlier_incarnation_is_ignored() {
     let mut cluster = Cluster::<i64>::new(2, WINDOWS, 0);
     cluster.is_lost = Box::new(|_, _, _, _| true);
     cluster.publish(1, 5);
     cluster.run_until(Duration::from_millis(500));
-    let (star, now) = (&mut cluster.stars[1], cluster.now);
-    let echo = |peer, stamp| Gossip {
+    let (state, now) = (&mut cluster.nodes[1], cluster.now);
+    let echo = |peer, timestamp| Gossip {
         news: Vec::new(),
-        head: Some(Head {
+        head: Some(Header {
             incarnation: 7,
             peer: Some(peer),
-            echo: Some((stamp, 0)),
-            ..Head::default()
+            echo: Some((timestamp, 0)),
+            ..Header::default()
         }),
     };
-    let stamp = star.links[0].stamp_sent;
-    star.receive(0, echo(6, stamp), now);
-    assert!(star.links[0].unconfirmed.is_some());
-    star.receive(0, echo(7, stamp), now);
-    assert!(star.links[0].unconfirmed.is_none());
+    let timestamp = state.links[0].last_sent_timestamp;
+    state.receive(0, echo(6, timestamp), now);
+    assert!(state.links[0].unconfirmed.is_some());
+    state.receive(0, echo(7, timestamp), now);
+    assert!(state.links[0].unconfirmed.is_none());
 }
