@@ -1,4 +1,4 @@
-//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//! Public items that are kept for backward compatibility. Neither the lesson nor the binary uses them.
 //!
 //! Callers may match on [`Strategy`] exhaustively, so new strategies go into [`Variant`].
 
@@ -63,7 +63,8 @@ pub mod flood {
     pub struct Flood;
 
     impl Flood {
-        /// Creates a node. On trees and stars it always retries messages until they are acknowledged.
+        /// Creates a node. `retries` applies only to `Graph::Topology`. With a tree or a star, the node always retries
+        /// until it gets an acknowledgement.
         #[allow(clippy::new_ret_no_self, reason = "the name is public")]
         pub fn new(cx: &Context, graph: Graph, retries: bool) -> AnyNode {
             let strategy = match graph {

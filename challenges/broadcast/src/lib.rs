@@ -1,8 +1,9 @@
 //! Challenges 3a to 3e: every value sent to one node must reach all nodes.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `flood`, `retry`, `gossip`, `star`, `tree`, `batches` and `timed`.
-//! - [`hardened`] has [`Broadcast`], the default solution, which builds on [`dissemination`].
+//! - [`steps`] contains the lesson's other implementations: `flood`, `retry`, `gossip`, `star`, `tree`, `batches` and
+//!   `timed`.
+//! - [`hardened`] contains [`Broadcast`], the default solution, which builds on the [`dissemination`] crate.
 
 pub mod hardened;
 pub mod steps;

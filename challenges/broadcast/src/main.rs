@@ -1,4 +1,4 @@
-//! The `broadcast` binary: the steps of the lesson, and both solutions.
+//! The `broadcast` binary, which runs a step of the lesson, the one-file solution or the hardened solution.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
 //! Tests that simulation and real processes give the same verdict for the same options. `make bench ARGS=parity`
-//! compares their metrics, which depend on the machine's load.
+//! compares the metrics of the two modes. This test does not, because the metrics depend on the machine's load.
 
 use broadcast::Variant;
 use eddy_bench::Test;
@@ -9,7 +9,7 @@ use eddy_bench::workload;
 use glomers::Context;
 
 #[test]
-fn rounds_are_valid_on_real_processes_and_in_simulation() {
+fn hardened_solution_passes_as_real_processes_and_in_simulation() {
     let test = || {
         Test::new(workload::Broadcast)
             .seed(11)
@@ -18,9 +18,9 @@ fn rounds_are_valid_on_real_processes_and_in_simulation() {
             .rate(40.0)
             .time_limit(secs(2))
     };
-    let real = test().command(env!("CARGO_BIN_EXE_broadcast"), ["--strategy", "rounds"]);
-    let simulated = test().simulated(|cx: &Context| Variant::Rounds.node(cx));
-    for test in [real, simulated] {
+    let real_test = test().command(env!("CARGO_BIN_EXE_broadcast"), ["--strategy", "rounds"]);
+    let simulated_test = test().simulated(|cx: &Context| Variant::Rounds.node(cx));
+    for test in [real_test, simulated_test] {
         let run = test.run().expect("the test can run");
         run.assert_valid();
         assert_eq!(run.protocol_violations(), 0);

@@ -17,10 +17,10 @@ use eddy_bench::workload;
 use glomers::{Context, IntoNode};
 
 /// The number of seeds per measurement. The tables show the worst value over all seeds.
-const SEEDS: u64 = 5;
+const SEED_COUNT: u64 = 5;
 
-/// Published solutions to challenges 3d and 3e, with their messages per operation and maximum latency in ms.
-const PUBLISHED: [(&str, f64, f64); 4] = [
+/// Third-party solutions to challenges 3d and 3e, with their reported messages per operation and maximum latency in ms.
+const PUBLISHED_SOLUTIONS: [(&str, f64, f64); 4] = [
     ("star, a message per value", 12.0, 390.0),
     ("origin to all, repeated by a backup", 14.7, 102.0),
     ("star, 500 ms batches (teivah)", 1.92, 1087.0),
@@ -32,8 +32,8 @@ const LIMITS: [(&str, f64, f64); 2] = [("3d", 30.0, 600.0), ("3e", 20.0, 2000.0)
 
 fn main() -> io::Result<()> {
     let mut out = stdout();
-    let mut points: Vec<Point> = PUBLISHED
-        .map(|(name, messages, max_ms)| point(name, Kind::Published, messages, max_ms))
+    let mut points: Vec<Point> = PUBLISHED_SOLUTIONS
+        .map(|(name, msgs_per_op, max_ms)| point(name, Kind::Published, msgs_per_op, max_ms))
         .into();
     writeln!(
         out,
@@ -41,14 +41,14 @@ fn main() -> io::Result<()> {
     )?;
     writeln!(out, "|---|---|---|---|---|")?;
     let mut add_row = |name: &'static str, kind: Kind, metrics: Metrics, partitioned: Metrics| {
-        points.push(point(name, kind, metrics.messages, metrics.max_ms));
+        points.push(point(name, kind, metrics.msgs_per_op, metrics.max_ms));
         writeln!(
             out,
             "| {name} | {:.2} | {:.0} | {:.0} | {} |",
-            metrics.messages,
+            metrics.msgs_per_op,
             metrics.median_ms,
             metrics.max_ms,
-            partitioned.verdict_and_cost()
+            partitioned.describe_cost_or_loss()
         )
     };
     let steps = [
@@ -83,29 +83,29 @@ fn main() -> io::Result<()> {
 
     writeln!(out, "\n| nodes | latency | msgs/op | median ms | max ms |")?;
     writeln!(out, "|---|---|---|---|---|")?;
-    let constant = |mean_ms| Latency::constant(ms(mean_ms));
+    let constant_latency = |mean_ms| Latency::constant(ms(mean_ms));
     let exponential = Latency::exponential(ms(100));
-    let networks = [0, 10, 100, 1000].map(constant).into_iter();
+    let networks = [0, 10, 100, 1000].map(constant_latency).into_iter();
     let networks = networks.chain([exponential]).map(|latency| (25, latency));
-    let sizes = [3, 5, 100].map(|count| (count, constant(100)));
-    for (count, latency) in networks.chain(sizes) {
+    let sizes = [3, 5, 100].map(|node_count| (node_count, constant_latency(100)));
+    for (node_count, latency) in networks.chain(sizes) {
         let balanced = |cx: &Context| Broadcast::new(cx, Windows::balanced());
-        let metrics = measure(balanced, count, latency, false);
+        let metrics = measure(balanced, node_count, latency, false);
         writeln!(
             out,
-            "| {count} | {latency} | {:.2} | {:.0} | {:.0} |",
-            metrics.messages, metrics.median_ms, metrics.max_ms
+            "| {node_count} | {latency} | {:.2} | {:.0} | {:.0} |",
+            metrics.msgs_per_op, metrics.median_ms, metrics.max_ms
         )?;
     }
     Ok(())
 }
 
-fn point(name: &str, kind: Kind, messages: f64, max_ms: f64) -> Point {
+fn point(name: &str, kind: Kind, msgs_per_op: f64, max_ms: f64) -> Point {
     Point {
         name: name.to_owned(),
         kind,
         is_correct: true,
-        msgs_per_op: Span::at(messages),
+        msgs_per_op: Span::at(msgs_per_op),
         latencies: vec![Span::at(max_ms)],
     }
 }
@@ -119,7 +119,7 @@ fn chart(points: Vec<Point>) -> Frontier {
     Frontier {
         title: "Our broadcast strategies and published solutions".to_owned(),
         subtitle: format!(
-            "Ours: the worst of {SEEDS} simulated runs of challenge 3d. Others: as their authors report."
+            "Ours: the worst of {SEED_COUNT} simulated runs of challenge 3d. Others: as their authors report."
         ),
         panels: vec!["maximum latency (ms)".to_owned()],
         points,
@@ -127,55 +127,55 @@ fn chart(points: Vec<Point>) -> Frontier {
     }
 }
 
-/// The worst metrics of several runs.
+/// The worst value of each metric over several runs.
 #[derive(Default)]
 struct Metrics {
-    messages: f64,
+    msgs_per_op: f64,
     median_ms: f64,
     max_ms: f64,
     /// The number of lost values, summed over all runs.
-    lost: usize,
+    lost_count: usize,
 }
 
 impl Metrics {
     fn record(&mut self, run: &Run) {
         let latency_ms = |quantile| run.stable_latency(quantile).as_secs_f64() * 1e3;
-        self.messages = self.messages.max(run.messages_per_op());
+        self.msgs_per_op = self.msgs_per_op.max(run.messages_per_op());
         self.median_ms = self.median_ms.max(latency_ms(0.5));
         self.max_ms = self.max_ms.max(latency_ms(1.0));
-        let set = run.results().workload_as::<SetAnalysis>();
-        self.lost += set.expect("broadcast is a set").lost.len();
+        let set_analysis = run.results().workload_as::<SetAnalysis>();
+        self.lost_count += set_analysis.expect("broadcast is a set").lost.len();
     }
 
-    fn verdict_and_cost(&self) -> String {
-        match self.lost {
-            0 => format!("{:.2} msgs/op", self.messages),
-            lost => format!("loses {} values per run", lost as u64 / SEEDS),
+    fn describe_cost_or_loss(&self) -> String {
+        match self.lost_count {
+            0 => format!("{:.2} msgs/op", self.msgs_per_op),
+            lost_count => format!("loses {} values per run", lost_count as u64 / SEED_COUNT),
         }
     }
 }
 
-/// Measures the load of challenges 3d and 3e without faults and with partitions.
+/// Measures a strategy under the load of challenges 3d and 3e, first without faults and then with partitions.
 fn measure_with_and_without_partitions<M: IntoNode + 'static>(
-    make: impl Fn(&Context) -> M + Clone + 'static,
+    make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> (Metrics, Metrics) {
     let latency = Latency::constant(ms(100));
-    let fault_free = measure(make.clone(), 25, latency, false);
-    (fault_free, measure(make, 25, latency, true))
+    let fault_free = measure(make_node.clone(), 25, latency, false);
+    (fault_free, measure(make_node, 25, latency, true))
 }
 
 fn measure<M: IntoNode + 'static>(
-    make: impl Fn(&Context) -> M + Clone + 'static,
-    count: usize,
+    make_node: impl Fn(&Context) -> M + Clone + 'static,
+    node_count: usize,
     latency: Latency,
-    partitions: bool,
+    with_partitions: bool,
 ) -> Metrics {
     let mut metrics = Metrics::default();
-    for seed in 0..SEEDS {
+    for seed in 0..SEED_COUNT {
         let mut simulation = Simulation::new(Seed(seed))
-            .nodes(count, make.clone())
+            .nodes(node_count, make_node.clone())
             .latency(latency);
-        if partitions {
+        if with_partitions {
             simulation = simulation.nemesis(Partition::any().every(secs(5)));
         }
         let run = simulation.run(
@@ -184,7 +184,7 @@ fn measure<M: IntoNode + 'static>(
                 .time_limit(secs(20)),
         );
         assert!(run.failure().is_none(), "{:?}", run.failure());
-        assert!(partitions || run.verdict() == Verdict::Valid);
+        assert!(with_partitions || run.verdict() == Verdict::Valid);
         metrics.record(&run);
     }
     metrics

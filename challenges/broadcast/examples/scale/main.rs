@@ -1,7 +1,8 @@
 //! Measures broadcast in clusters of growing size, under the load of challenge 3d.
 //!
 //! `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000` prints three rows per size:
-//! without faults, with a partition, and with dead hubs. `--plain` injects no faults and records no messages, so
+//! without faults, with a partition, and with dead hubs. Above 64 nodes, the cluster is divided into groups, each with
+//! one hub that relays its values. The first hub is the root. `--plain` injects no faults and records no messages, so
 //! that it measures the CPU time and memory of the simulation itself.
 
 #[allow(dead_code, reason = "this example uses only part of the module")]
@@ -27,11 +28,11 @@ use tokio::time::sleep;
 use delivery::DeliveryTimes;
 
 /// The times at which faults begin and end.
-const FAULT: Duration = secs(5);
-const HEAL: Duration = secs(12);
+const FAULT_AT: Duration = secs(5);
+const HEAL_AT: Duration = secs(12);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Faults {
+enum FaultScenario {
     None,
     /// Nodes with even and odd numbers cannot reach each other, so every group is cut in two.
     Partition,
@@ -46,13 +47,13 @@ fn main() -> Result<(), Box<dyn Error>> {
     let sizes = sizes.iter().map(|size| size.parse());
     let sizes: Vec<usize> = sizes.collect::<Result<_, _>>()?;
     if options.iter().any(|option| option == "--plain") {
-        plain_table(&sizes)
+        print_resource_table(&sizes)
     } else {
-        fault_table(&sizes)
+        print_fault_table(&sizes)
     }
 }
 
-fn plain_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
+fn print_resource_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     let mut out = stdout();
     writeln!(
         out,
@@ -60,22 +61,22 @@ fn plain_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     )?;
     writeln!(out, "|---|---|---|---|---|---|")?;
     for &count in sizes {
-        let initial_usage = Usage::now();
+        let initial_usage = ResourceUsage::now();
         let cpu_after_setup = Rc::new(Cell::new(initial_usage.cpu));
         let shared_cpu_after_setup = cpu_after_setup.clone();
         let simulation = simulation(count).script(move |_| async move {
             // Setup is complete after 50 ms, because client requests have no latency.
             sleep(ms(50)).await;
-            shared_cpu_after_setup.set(Usage::now().cpu);
+            shared_cpu_after_setup.set(ResourceUsage::now().cpu);
         });
         let run = simulation.run(load());
         run.assert_valid();
-        let usage = Usage::now();
-        let start = cpu_after_setup
+        let usage = ResourceUsage::now();
+        let setup_cpu_secs = cpu_after_setup
             .get()
             .saturating_sub(initial_usage.cpu)
             .as_secs_f64();
-        let cpu = usage
+        let run_cpu_secs = usage
             .cpu
             .saturating_sub(cpu_after_setup.get())
             .as_secs_f64();
@@ -84,15 +85,15 @@ fn plain_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         let setup_messages = 4 * count as u64;
         writeln!(
             out,
-            "| {count} | {messages} | {start:.2} | {cpu:.2} | {:.1} | {} |",
-            cpu * 1e6 / messages.saturating_sub(setup_messages) as f64,
+            "| {count} | {messages} | {setup_cpu_secs:.2} | {run_cpu_secs:.2} | {:.1} | {} |",
+            run_cpu_secs * 1e6 / messages.saturating_sub(setup_messages) as f64,
             usage.peak_mb,
         )?;
     }
     Ok(())
 }
 
-fn fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
+fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     let mut out = stdout();
     writeln!(
         out,
@@ -100,36 +101,40 @@ fn fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     )?;
     writeln!(out, "|---|---|---|---|---|---|---|---|---|---|")?;
     for &count in sizes {
-        for faults in [Faults::None, Faults::Partition, Faults::DeadHubs] {
-            let run = run(count, faults);
+        for faults in [
+            FaultScenario::None,
+            FaultScenario::Partition,
+            FaultScenario::DeadHubs,
+        ] {
+            let run = simulate(count, faults);
             assert!(run.failure().is_none(), "{:?}", run.failure());
             let dead_nodes = match faults {
-                Faults::DeadHubs => first_hubs(count).to_vec(),
-                Faults::None | Faults::Partition => Vec::new(),
+                FaultScenario::DeadHubs => first_hubs(count).to_vec(),
+                FaultScenario::None | FaultScenario::Partition => Vec::new(),
             };
-            let traffic = Traffic::of(&run);
-            let times = DeliveryTimes::among(&run, count, &dead_nodes);
-            let bytes = traffic.bytes as f64 / run.operations() as f64;
+            let traffic = Traffic::measure(&run);
+            let times = DeliveryTimes::excluding_nodes(&run, count, &dead_nodes);
+            let bytes_per_op = traffic.bytes as f64 / run.operations() as f64;
             let catch_up_ms = match faults {
-                Faults::Partition => times.catch_up_time(HEAL).as_millis().to_string(),
-                Faults::None | Faults::DeadHubs => "–".to_owned(),
+                FaultScenario::Partition => times.catch_up_time(HEAL_AT).as_millis().to_string(),
+                FaultScenario::None | FaultScenario::DeadHubs => "–".to_owned(),
             };
             // The hubs need some time to agree on a schedule after startup and after faults.
             let steady_state_at = match faults {
-                Faults::None => secs(5),
-                Faults::Partition | Faults::DeadHubs => HEAL + secs(4),
+                FaultScenario::None => secs(5),
+                FaultScenario::Partition | FaultScenario::DeadHubs => HEAL_AT + secs(4),
             };
             writeln!(
                 out,
-                "| {count} | {} | {:.2} | {bytes:.0} | {:.1} | {} | {} | {} | {} | {catch_up_ms} |",
+                "| {count} | {} | {:.2} | {bytes_per_op:.0} | {:.1} | {} | {} | {} | {} | {catch_up_ms} |",
                 match faults {
-                    Faults::None => "none",
-                    Faults::Partition => "partition",
-                    Faults::DeadHubs => "dead hubs",
+                    FaultScenario::None => "none",
+                    FaultScenario::Partition => "partition",
+                    FaultScenario::DeadHubs => "dead hubs",
                 },
                 run.messages_per_op(),
-                bytes / count as f64,
-                traffic.busiest_per_second,
+                bytes_per_op / count as f64,
+                traffic.peak_messages_per_second,
                 times.quantile(0.5).as_millis(),
                 times.max().as_millis(),
                 times.since(steady_state_at).max().as_millis(),
@@ -166,34 +171,36 @@ fn load() -> Load {
         .time_limit(secs(20))
 }
 
-/// Runs the load of challenge 3d on the profile `balanced`.
-fn run(count: usize, faults: Faults) -> Run {
+/// Runs the load of challenge 3d with the `balanced` profile.
+fn simulate(count: usize, faults: FaultScenario) -> Run {
     let simulation = simulation(count).record_all_messages();
     let simulation = match faults {
-        Faults::None => simulation,
-        Faults::Partition => simulation.script(move |network| async move {
-            sleep(FAULT).await;
+        FaultScenario::None => simulation,
+        FaultScenario::Partition => simulation.script(move |network| async move {
+            sleep(FAULT_AT).await;
             let (even, odd): (Vec<usize>, Vec<usize>) = (0..count).partition(|node| node % 2 == 0);
-            let cut = network.cut(&even, &odd);
-            sleep(HEAL - FAULT).await;
-            drop(cut);
+            let partition = network.cut(&even, &odd);
+            sleep(HEAL_AT - FAULT_AT).await;
+            drop(partition);
         }),
-        Faults::DeadHubs => first_hubs(count)
-            .into_iter()
-            .fold(simulation, |simulation, hub| {
-                simulation.nemesis(Kill::of(Target::Node(hub)).between(FAULT, HEAL))
-            }),
+        FaultScenario::DeadHubs => {
+            first_hubs(count)
+                .into_iter()
+                .fold(simulation, |simulation, hub| {
+                    simulation.nemesis(Kill::of(Target::Node(hub)).between(FAULT_AT, HEAL_AT))
+                })
+        }
     };
     simulation.run(load())
 }
 
 /// The resource usage of this process so far.
-struct Usage {
+struct ResourceUsage {
     cpu: Duration,
     peak_mb: u64,
 }
 
-impl Usage {
+impl ResourceUsage {
     /// Reads the usage from `/proc`. Returns zeros on systems other than Linux.
     fn now() -> Self {
         let read = |file: &str| std::fs::read_to_string(file).unwrap_or_default();
@@ -217,12 +224,12 @@ impl Usage {
 struct Traffic {
     /// The total size of all message bodies.
     bytes: usize,
-    /// The most messages that any node sent and received within one second.
-    busiest_per_second: u64,
+    /// The highest number of messages that any single node sent and received in one second.
+    peak_messages_per_second: u64,
 }
 
 impl Traffic {
-    fn of(run: &Run) -> Self {
+    fn measure(run: &Run) -> Self {
         let mut bytes = 0;
         let mut by_second: BTreeMap<(u64, _), u64> = BTreeMap::new();
         for event in run.journal().events() {
@@ -240,7 +247,7 @@ impl Traffic {
         }
         Self {
             bytes,
-            busiest_per_second: by_second.into_values().max().unwrap_or(0),
+            peak_messages_per_second: by_second.into_values().max().unwrap_or(0),
         }
     }
 }

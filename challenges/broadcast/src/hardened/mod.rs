@@ -1,6 +1,6 @@
-//! The hardened solution: timed rounds, piggybacked acknowledgements, and failover of the hub.
+//! The hardened solution: scheduled batches over a star, with piggybacked acknowledgements and hub failover.
 //!
-//! Other challenges need the same protocol, so it is in the crate [`dissemination`]. This module
+//! Other challenges need the same protocol, so the protocol lives in the [`dissemination`] crate. This module
 //! stores the values and replies to clients.
 
 pub(crate) mod values;
@@ -16,7 +16,7 @@ use crate::hardened::values::Values;
 
 pub use dissemination::Windows;
 
-/// The requests of clients and nodes.
+/// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -27,7 +27,7 @@ pub enum Request {
     Gossip(Gossip<i64>),
 }
 
-/// The replies to clients.
+/// A reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]

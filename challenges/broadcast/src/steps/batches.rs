@@ -1,6 +1,7 @@
 //! Step 5: batching. Collect values, and send many in one message.
 //!
-//! Each value waits twice, at its leaf and at the hub, and half of the messages are acknowledgements.
+//! Each value waits twice: at the leaf that received it, and at the hub of the star. Half of the messages are
+//! acknowledgements.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -10,18 +11,18 @@ use glomers::prelude::*;
 use crate::steps::node::{Forward, Step};
 use crate::steps::star::star;
 
-/// Sends the values of each window over the star in one message.
+/// Collects values for one time window, and then sends them over the star in one message per neighbor.
 pub struct Batches {
     window: Duration,
-    waiting: Waiting,
+    pending: PendingBatches,
 }
 
 impl Batches {
-    /// Creates the step with this time between two batches.
+    /// Creates a step that sends one batch per `window`.
     pub fn every(window: Duration) -> Self {
         Self {
             window,
-            waiting: Waiting::default(),
+            pending: PendingBatches::default(),
         }
     }
 }
@@ -32,22 +33,22 @@ impl Step for Batches {
     }
 
     fn pass_on(&self, value: i64, neighbor: &NodeId, _cx: &Context) {
-        self.waiting.add(value, neighbor);
+        self.pending.add(value, neighbor);
     }
 
     async fn background(&self, cx: &Context) {
         loop {
             cx.sleep(self.window).await;
-            self.waiting.deliver(cx);
+            self.pending.deliver(cx);
         }
     }
 }
 
-/// The values that wait for the next batch to each neighbor.
+/// The values queued for the next batch, by neighbor.
 #[derive(Default)]
-pub(super) struct Waiting(RefCell<BTreeMap<NodeId, Vec<i64>>>);
+pub(super) struct PendingBatches(RefCell<BTreeMap<NodeId, Vec<i64>>>);
 
-impl Waiting {
+impl PendingBatches {
     pub(super) fn add(&self, value: i64, neighbor: &NodeId) {
         let mut batches = self.0.borrow_mut();
         batches.entry(neighbor.clone()).or_default().push(value);

@@ -1,8 +1,8 @@
 //! Step 3: gossip. Each node periodically sends all its values to a few random peers.
 //!
-//! Gossip needs no topology, acknowledgements or retries, because a later message repeats whatever
-//! an earlier one lost. In exchange, every node receives every value many times, messages grow with
-//! the set, and the latency has no upper bound.
+//! Gossip needs no topology, acknowledgements or retries, because later messages repeat the contents of any lost
+//! message. In exchange, every node receives every value many times, messages grow with the set, and the latency has no
+//! upper bound.
 
 use std::collections::BTreeSet;
 
@@ -11,9 +11,9 @@ use glomers::prelude::*;
 use crate::hardened::values::Values;
 use crate::steps::node::{Forward, Reply, Request};
 
-/// The time between rounds. Together with [`FANOUT`], it meets the limits of challenge 3e. A shorter
-/// round or a greater fanout trades messages for latency.
-const ROUND: Duration = Duration::from_millis(150);
+/// The time between rounds. This interval and [`FANOUT`] were chosen to meet the limits of challenge 3e. A shorter
+/// interval or a larger fanout lowers latency but costs more messages.
+const ROUND_INTERVAL: Duration = Duration::from_millis(150);
 
 /// The number of peers that a node sends to in each round.
 const FANOUT: usize = 3;
@@ -29,46 +29,46 @@ impl Node for Gossip {
     type Reply = Reply;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
-        let mut known = self.values.borrow_mut();
+        let mut known_values = self.values.borrow_mut();
         let reply = match request {
             Request::Topology { .. } => Reply::TopologyOk,
             Request::Broadcast { message } => {
-                known.insert(message);
+                known_values.insert(message);
                 Reply::BroadcastOk
             }
             Request::Read => Reply::ReadOk {
-                messages: known.as_json(),
+                messages: known_values.as_json(),
             },
-            // Gossip has no `msg_id`, so the runtime does not send this reply.
+            // Gossip messages have no `msg_id`, so the runtime does not send this reply.
             Request::Forward { values } => {
                 for value in values {
-                    known.insert(value);
+                    known_values.insert(value);
                 }
                 Reply::ForwardOk
             }
         };
-        known.show(cx);
+        known_values.show(cx);
         Ok(reply)
     }
 
     async fn background(&self, cx: &Context) {
         loop {
-            cx.sleep(ROUND).await;
+            cx.sleep(ROUND_INTERVAL).await;
             let values = self.values.borrow().to_vec();
-            let everything = Forward { values };
+            let message = Forward { values };
             for peer in random_peers(cx) {
-                cx.send(peer, &everything);
+                cx.send(peer, &message);
             }
         }
     }
 }
 
-/// Returns [`FANOUT`] different peers, or all peers if there are fewer.
+/// Returns [`FANOUT`] distinct random peers, or all peers if there are fewer.
 fn random_peers(cx: &Context) -> BTreeSet<&NodeId> {
     let peers = cx.peers();
-    let mut chosen = BTreeSet::new();
-    while chosen.len() < FANOUT.min(peers.len()) {
-        chosen.insert(&peers[cx.rng().random_range(0..peers.len())]);
+    let mut chosen_peers = BTreeSet::new();
+    while chosen_peers.len() < FANOUT.min(peers.len()) {
+        chosen_peers.insert(&peers[cx.rng().random_range(0..peers.len())]);
     }
-    chosen
+    chosen_peers
 }

@@ -1,4 +1,4 @@
-//! The node that most steps share. It stores the values and replies to clients.
+//! The node implementation shared by most steps of the lesson. It stores the values and replies to clients.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use crate::hardened::values::Values;
     reason = "nodes are single-threaded, so no bound is missing"
 )]
 pub trait Step: 'static {
-    /// Returns the nodes to which this one forwards values. `grid` lists its neighbors in the grid that
+    /// Returns the nodes to which this node forwards values. `grid` lists this node's neighbors in the topology that
     /// Maelstrom suggests.
     fn neighbours(&self, grid: &[NodeId], _cx: &Context) -> Vec<NodeId> {
         grid.to_vec()
@@ -24,10 +24,10 @@ pub trait Step: 'static {
     /// Forwards a value to a neighbor, now or later.
     fn pass_on(&self, value: i64, neighbor: &NodeId, cx: &Context);
 
-    /// Runs when values arrive from another node.
+    /// Called when values arrive from another node.
     fn received(&self, _cx: &Context) {}
 
-    /// Runs concurrently with the handlers.
+    /// A background task that runs concurrently with the request handlers.
     async fn background(&self, _cx: &Context) {}
 }
 
@@ -35,11 +35,11 @@ pub trait Step: 'static {
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "forward")]
 pub struct Forward {
-    /// The values.
+    /// The forwarded values.
     pub values: Vec<i64>,
 }
 
-/// The requests of clients and nodes.
+/// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -56,7 +56,7 @@ pub enum Request {
     },
 }
 
-/// The replies to clients and nodes.
+/// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -75,7 +75,7 @@ pub struct StepNode<S> {
 }
 
 impl<S: Step> StepNode<S> {
-    /// Creates a node without values.
+    /// Creates a node that has no values yet.
     pub fn new(step: S) -> Self {
         Self {
             step,

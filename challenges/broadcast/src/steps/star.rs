@@ -7,7 +7,7 @@ use glomers::prelude::*;
 use crate::steps::node::Step;
 use crate::steps::retry::Retry;
 
-/// Sends each value over the star, until it is acknowledged.
+/// Sends each value over the star, and retries until it is acknowledged.
 pub struct Star;
 
 impl Step for Star {
@@ -20,7 +20,7 @@ impl Step for Star {
     }
 }
 
-/// Returns all leaves for the hub, and the hub for a leaf. The hub is the first node.
+/// Returns this node's neighbors in a star whose hub is the first node.
 pub(super) fn star(cx: &Context) -> Vec<NodeId> {
     if is_hub(cx.id(), cx) {
         cx.peers().to_vec()

@@ -1,6 +1,6 @@
 //! A variant of step 4: a tree with four children per node.
 //!
-//! It sends as many messages as the star. No node has more than five neighbors, but a value takes
+//! The tree needs as many messages as the star. No node has more than five neighbors, but a value takes
 //! more hops.
 
 use glomers::prelude::*;
@@ -8,10 +8,10 @@ use glomers::prelude::*;
 use crate::steps::node::Step;
 use crate::steps::retry::Retry;
 
-/// The number of children of a node.
-const CHILDREN: usize = 4;
+/// The maximum number of children per node.
+const BRANCHING_FACTOR: usize = 4;
 
-/// Sends each value over the tree, until it is acknowledged.
+/// Sends each value over the tree, and retries until it is acknowledged.
 pub struct Tree;
 
 impl Step for Tree {
@@ -19,8 +19,8 @@ impl Step for Tree {
         let nodes = cx.nodes();
         let me = nodes.iter().position(|node| **node == *cx.id());
         let me = me.expect("a node is in the list of nodes");
-        let parent = me.checked_sub(1).map(|before| before / CHILDREN);
-        let children = me * CHILDREN + 1..=(me + 1) * CHILDREN;
+        let parent = me.checked_sub(1).map(|index| index / BRANCHING_FACTOR);
+        let children = me * BRANCHING_FACTOR + 1..=(me + 1) * BRANCHING_FACTOR;
         parent
             .into_iter()
             .chain(children)

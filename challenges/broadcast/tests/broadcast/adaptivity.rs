@@ -7,25 +7,28 @@ use eddy_bench::net::{EventKind, Latency};
 use eddy_bench::simulation::{Run, for_each_seed, for_seeds, ms, secs};
 
 use crate::delivery::DeliveryTimes;
-use crate::rig::{acknowledged, cluster, load};
+use crate::rig::{acknowledged_values, cluster, load};
 
-/// Returns the longest delivery time at this latency: a round and two hops, and 2 ms for rounding.
-fn max_delivery_time(hop: Duration) -> Duration {
-    Windows::balanced().round + hop * 2 + ms(2)
+/// Returns the maximum expected delivery time: one batching interval (round), two hops, and 2 ms for rounding.
+fn max_delivery_time(hop_latency: Duration) -> Duration {
+    Windows::balanced().round + hop_latency * 2 + ms(2)
 }
 
 #[test]
-fn delivery_takes_a_round_and_two_hops_at_any_latency() {
-    for hop in [ms(0), ms(10), ms(100)] {
+fn delivery_takes_one_round_plus_two_hops_at_any_latency() {
+    for hop_latency in [ms(0), ms(10), ms(100)] {
         for_seeds(2, |seed| {
             let run = cluster(seed, 25, Windows::balanced())
-                .latency(Latency::constant(hop))
+                .latency(Latency::constant(hop_latency))
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
             assert!(run.messages_per_op() <= 1.10);
-            let max = DeliveryTimes::of(&run, 25).max();
-            assert!(max <= max_delivery_time(hop), "{hop:?}: {max:?}");
+            let max = DeliveryTimes::from_run(&run, 25).max();
+            assert!(
+                max <= max_delivery_time(hop_latency),
+                "{hop_latency:?}: {max:?}"
+            );
         });
     }
 }
@@ -43,7 +46,7 @@ fn one_second_latency_costs_less_than_two_messages_per_operation() {
     });
 }
 
-/// With random latency, timing batches to the hub's rounds does not help, so no node does it.
+/// With random latency, a leaf cannot time its batches to match the hub's rounds, so it sends values immediately.
 #[test]
 fn random_latency_adds_few_messages() {
     for_seeds(3, |seed| {
@@ -51,40 +54,48 @@ fn random_latency_adds_few_messages() {
             .latency(Latency::exponential(ms(100)))
             .run(load());
         run.assert_valid();
-        let cost = run.messages_per_op();
-        assert!(cost <= 1.3, "{cost}");
+        let messages_per_op = run.messages_per_op();
+        assert!(messages_per_op <= 1.3, "{messages_per_op}");
         assert!(run.stable_latency(0.5) < ms(400));
     });
 }
 
 #[test]
-fn cluster_of_any_size_costs_two_messages_per_link_and_round() {
-    for count in [2, 3, 5, 100] {
+fn any_cluster_size_costs_two_messages_per_link_per_round() {
+    for node_count in [2, 3, 5, 100] {
         for_seeds(2, |seed| {
-            let run = cluster(seed, count, Windows::balanced()).run(load());
+            let run = cluster(seed, node_count, Windows::balanced()).run(load());
             run.assert_valid();
             // In each round, the hub sends one message to each leaf, and each leaf sends at most one to the hub. During
             // the first second, before rounds are announced, leaves send each value to the hub in its own message. That
             // adds at most 50 messages per 2,000 operations.
-            let links = (count - 1) as f64;
+            let link_count = (node_count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
-            let cost = run.messages_per_op();
-            let limit = 1.15 * 2.0 * links * rounds_per_op + 0.025;
-            assert!(cost <= limit, "{count} nodes: {cost} > {limit}");
+            let messages_per_op = run.messages_per_op();
+            let limit = 1.15 * 2.0 * link_count * rounds_per_op + 0.025;
+            assert!(
+                messages_per_op <= limit,
+                "{node_count} nodes: {messages_per_op} > {limit}"
+            );
             // With two levels of hubs, a value may wait twice until the hubs agree on a schedule.
-            let limit = if count > 64 { ms(1100) } else { ms(800) };
+            let limit = if node_count > 64 { ms(1100) } else { ms(800) };
             assert!(run.stable_latency(1.0) < limit);
         });
     }
 }
 
 /// Returns the messages between nodes, with the times at which they were sent.
-fn gossip(run: &Run) -> Vec<(Duration, serde_json::Value)> {
+fn gossip_messages(run: &Run) -> Vec<(Duration, serde_json::Value)> {
     let send_events = run.journal().events().iter();
     let send_events = send_events.filter(|event| event.kind == EventKind::Send);
     let bodies = send_events.map(|event| (event.time, &event.message.body));
     bodies
-        .map(|(at, body)| (at, serde_json::from_str(body).expect("bodies are JSON")))
+        .map(|(sent_at, body)| {
+            (
+                sent_at,
+                serde_json::from_str(body).expect("bodies are JSON"),
+            )
+        })
         .filter(|(_, body): &(_, serde_json::Value)| body["type"] == "gossip")
         .collect()
 }
@@ -96,25 +107,31 @@ fn idle_cluster_is_silent() {
             .record_all_messages()
             .run(load());
         run.assert_valid();
-        let last_value = acknowledged(&run, 25).last().expect("there are values").at;
-        let last_message = gossip(&run).last().expect("nodes gossip").0;
-        assert!(last_message < last_value + secs(2), "{last_message:?}");
+        let last_ack_at = acknowledged_values(&run, 25)
+            .last()
+            .expect("there are values")
+            .acked_at;
+        let last_message_at = gossip_messages(&run).last().expect("nodes gossip").0;
+        assert!(
+            last_message_at < last_ack_at + secs(2),
+            "{last_message_at:?}"
+        );
     });
 }
 
-/// Without faults, few messages exist only to request, repair or acknowledge.
+/// Without faults, only a small fraction of messages are repair requests or standalone acknowledgements.
 #[test]
-fn reliability_costs_less_than_five_percent_of_the_messages() {
+fn reliability_overhead_is_below_five_percent() {
     for windows in [Windows::frugal(), Windows::balanced(), Windows::swift()] {
         for_seeds(2, |seed| {
             let run = cluster(seed, 25, windows).record_all_messages().run(load());
             run.assert_valid();
-            let messages = gossip(&run);
+            let messages = gossip_messages(&run);
             let repair_messages = messages
                 .iter()
                 .filter(|(_, body)| body["news"].is_null() || body["head"]["wants"] == "answer");
-            let share = repair_messages.count() as f64 / messages.len() as f64;
-            assert!(share < 0.05, "{windows:?}: {share}");
+            let overhead_fraction = repair_messages.count() as f64 / messages.len() as f64;
+            assert!(overhead_fraction < 0.05, "{windows:?}: {overhead_fraction}");
         });
     }
 }

@@ -1,4 +1,5 @@
-//! Runs the solutions and the steps of the lesson against the adversary.
+//! Runs the solutions and the steps of the lesson against the adversary, a nemesis that watches the run and attacks the
+//! node in charge.
 
 use broadcast::Variant;
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
@@ -6,7 +7,8 @@ use glomers::Context;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Returns a swarm with short runs, which are enough because the protocol has no elections to wait for.
+/// Returns a swarm test (many randomized configurations) with short runs. Short runs are enough, because the protocol
+/// has no elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
@@ -25,41 +27,41 @@ fn assert_step_survives(step: Variant) {
 }
 
 #[test]
-fn rounds_lose_no_value() {
+fn rounds_strategy_survives_the_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);
 }
 
 #[test]
-fn simple_loses_no_value() {
+fn simple_strategy_survives_the_adversary() {
     assert_step_survives(Variant::Simple);
 }
 
 #[test]
-fn timed_loses_no_value() {
+fn timed_strategy_survives_the_adversary() {
     assert_step_survives(Variant::Timed);
 }
 
 #[test]
-fn batches_lose_no_value() {
+fn batches_strategy_survives_the_adversary() {
     assert_step_survives(Variant::Batches);
 }
 
 #[test]
-fn tree_loses_no_value() {
+fn tree_strategy_survives_the_adversary() {
     assert_step_survives(Variant::Tree);
 }
 
 #[test]
-fn star_loses_no_value() {
+fn star_strategy_survives_the_adversary() {
     assert_step_survives(Variant::Star);
 }
 
 #[test]
-fn gossip_loses_no_value() {
+fn gossip_strategy_survives_the_adversary() {
     assert_step_survives(Variant::Gossip);
 }
 
 #[test]
-fn retry_loses_no_value() {
+fn retry_strategy_survives_the_adversary() {
     assert_step_survives(Variant::Retry);
 }

@@ -1,7 +1,6 @@
-//! Tests challenges 3a to 3e, and the targets of the three profiles.
+//! Tests challenges 3a to 3e, and the performance targets of the `frugal`, `balanced` and `swift` profiles.
 //!
-//! Latencies are true delivery times: from the acknowledgement of a value to its arrival at the
-//! last node, for every value of the run.
+//! Latency is measured exactly for every value in the run, from its acknowledgement to its arrival at the last node.
 
 use std::time::Duration;
 
@@ -19,46 +18,46 @@ struct Targets {
     profile: &'static str,
     windows: Windows,
     messages_per_op: f64,
-    median: Duration,
-    max: Duration,
+    median_latency: Duration,
+    max_latency: Duration,
 }
 
 const BALANCED: Targets = Targets {
     profile: "balanced",
     windows: Windows::balanced(),
     messages_per_op: 1.10,
-    median: ms(400),
-    max: ms(600),
+    median_latency: ms(400),
+    max_latency: ms(600),
 };
 
 const FRUGAL: Targets = Targets {
     profile: "frugal",
     windows: Windows::frugal(),
     messages_per_op: 0.52,
-    median: secs(1),
-    max: secs(2),
+    median_latency: secs(1),
+    max_latency: secs(2),
 };
 
 const SWIFT: Targets = Targets {
     profile: "swift",
     windows: Windows::swift(),
     messages_per_op: 12.5,
-    median: ms(112),
-    max: ms(125),
+    median_latency: ms(112),
+    max_latency: ms(125),
 };
 
 impl Targets {
-    fn assert_cost(&self, run: &Run) {
+    fn assert_message_cost(&self, run: &Run) {
         let cost = run.messages_per_op();
         eprintln!("{}: {cost:.3} messages per op", self.profile);
         assert!(cost <= self.messages_per_op, "{cost} messages per op");
     }
 
-    fn assert_times(&self, times: &DeliveryTimes) {
+    fn assert_latency(&self, times: &DeliveryTimes) {
         let (median, max) = (times.quantile(0.5), times.max());
         eprintln!("{}: median {median:?}, max {max:?}", self.profile);
-        assert!(median < self.median, "median {median:?}");
-        assert!(max < self.max, "max {max:?}");
+        assert!(median < self.median_latency, "median {median:?}");
+        assert!(max < self.max_latency, "max {max:?}");
     }
 }
 
@@ -92,9 +91,9 @@ fn five_nodes_deliver_within_a_second() {
     });
 }
 
-/// Challenge 3c: a partition delays values, and loses none.
+/// Challenge 3c: a partition delays values but does not lose any.
 #[test]
-fn partitioned_nodes_deliver_every_value_after_the_heal() {
+fn every_value_is_delivered_after_a_partition_heals() {
     for_each_seed(|seed| {
         let run = cluster(seed, 5, Windows::balanced())
             .latency(Latency::constant(ms(0)))
@@ -106,17 +105,17 @@ fn partitioned_nodes_deliver_every_value_after_the_heal() {
     });
 }
 
-/// Challenge 3d on `balanced` and challenge 3e on `frugal`.
+/// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile.
 #[test]
-fn rounds_meet_their_targets_from_the_start() {
+fn profiles_meet_their_targets_including_startup() {
     for targets in [BALANCED, FRUGAL] {
         for_each_seed(|seed| {
             let run = cluster(seed, 25, targets.windows)
                 .record_all_messages()
                 .run(load());
             run.assert_valid();
-            targets.assert_cost(&run);
-            targets.assert_times(&DeliveryTimes::of(&run, 25));
+            targets.assert_message_cost(&run);
+            targets.assert_latency(&DeliveryTimes::from_run(&run, 25));
         });
     }
 }
@@ -124,7 +123,7 @@ fn rounds_meet_their_targets_from_the_start() {
 /// In the first second every message is up to 100 ms late, as on a machine that is still busy
 /// starting the cluster.
 #[test]
-fn rounds_meet_their_targets_after_a_slow_start() {
+fn profiles_meet_their_targets_after_a_slow_start() {
     for targets in [BALANCED, FRUGAL] {
         for_each_seed(|seed| {
             let run = cluster(seed, 25, targets.windows)
@@ -133,49 +132,49 @@ fn rounds_meet_their_targets_after_a_slow_start() {
                 .run(load());
             run.assert_valid();
             assert!(run.net().delayed > 100, "too few messages were delayed");
-            targets.assert_cost(&run);
-            targets.assert_times(&DeliveryTimes::of(&run, 25));
+            targets.assert_message_cost(&run);
+            targets.assert_latency(&DeliveryTimes::from_run(&run, 25));
         });
     }
 }
 
 /// With the `swift` profile, a value reaches all nodes in a single hop of 100 ms.
 #[test]
-fn value_on_swift_takes_one_hop() {
+fn swift_profile_delivers_in_one_hop() {
     for_seeds(3, |seed| {
         let run = cluster(seed, 25, Windows::swift())
             .record_all_messages()
             .run(load());
         run.assert_valid();
-        // The share of broadcasts among the operations varies between runs; each costs 24 messages.
-        let times = DeliveryTimes::of(&run, 25);
+        // Each broadcast costs 24 messages, and the fraction of operations that are broadcasts varies between runs.
+        let times = DeliveryTimes::from_run(&run, 25);
         let broadcasts_per_op = times.count() as f64 / run.operations() as f64;
         let cost = run.messages_per_op();
         assert!(
             cost <= SWIFT.messages_per_op * broadcasts_per_op / 0.5,
             "{cost}"
         );
-        SWIFT.assert_times(&times);
+        SWIFT.assert_latency(&times);
     });
 }
 
-/// Messages are delayed during the first second. That slows only the values sent then, and not later ones.
+/// Messages are delayed during the first second. Only the values sent in that second are slowed down.
 #[test]
-fn value_on_swift_takes_one_hop_after_a_slow_start() {
+fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
     for_seeds(2, |seed| {
         let run = cluster(seed, 25, Windows::swift())
             .nemesis(Delays::of(1.0, ms(100)).between(secs(0), secs(1)))
             .record_all_messages()
             .run(load());
         run.assert_valid();
-        let times = DeliveryTimes::of(&run, 25);
-        assert!(times.max() < SWIFT.max + ms(100));
+        let times = DeliveryTimes::from_run(&run, 25);
+        assert!(times.max() < SWIFT.max_latency + ms(100));
         // A delayed message from the first second can hold up its receiver for the length of the delay.
-        SWIFT.assert_times(&times.since(ms(1200)));
+        SWIFT.assert_latency(&times.since(ms(1200)));
     });
 }
 
-/// Partitions of every kind cost few messages and lose no value.
+/// No kind of partition causes lost values or many extra messages.
 #[test]
 fn partitions_cost_less_than_two_messages_per_operation() {
     for windows in [Windows::frugal(), Windows::balanced()] {

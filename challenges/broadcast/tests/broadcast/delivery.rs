@@ -1,8 +1,8 @@
-//! The true delivery times of a run: from the acknowledgement of a value to its arrival at the last
-//! node.
+//! Measures the exact delivery time of each value in a run, from its acknowledgement to its arrival at the last node.
 //!
-//! Stable latency observes a value only when a read happens to sample it. This module replays the message journal
-//! instead. A node has a value once it holds a prefix of the origin's log that contains the value.
+//! The checker's stable latency is less precise, because it observes a value only when a read happens to return it.
+//! This module replays the recorded messages instead. Each value belongs to the log of its origin, the node that
+//! published it. A node has the value once it has received that log up to the value, without gaps.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,38 +24,44 @@ impl DeliveryTimes {
     /// # Panics
     ///
     /// Panics if the run did not record all messages, or if an acknowledged value did not reach every node.
-    pub fn of(run: &Run, nodes: usize) -> Self {
-        Self::among(run, nodes, &[])
+    pub fn from_run(run: &Run, node_count: usize) -> Self {
+        Self::excluding_nodes(run, node_count, &[])
     }
 
     /// Replays the messages of a run, ignoring the nodes in `dead_nodes` and the values that they acknowledged.
     ///
     /// # Panics
     ///
-    /// Panics in the same cases as [`DeliveryTimes::of`].
-    pub fn among(run: &Run, nodes: usize, dead_nodes: &[usize]) -> Self {
+    /// Panics in the same cases as [`DeliveryTimes::from_run`].
+    pub fn excluding_nodes(run: &Run, node_count: usize, dead_nodes: &[usize]) -> Self {
         let is_down = |node: &EndpointId| dead_nodes.contains(&node.index());
         let mut replay = Replay::default();
         for event in run.journal().events() {
             replay.record(event);
         }
-        assert!(!replay.acknowledged.is_empty(), "the run recorded no value");
-        let origin = run.journal().origin();
-        let delivery = |(value, &(node, at)): (&i64, &(EndpointId, Duration))| {
+        assert!(
+            !replay.acknowledgements.is_empty(),
+            "the run recorded no value"
+        );
+        let start_time = run.journal().origin();
+        let delivery_time = |(value, &(node, acked_at)): (&i64, &(EndpointId, Duration))| {
             let arrivals = replay.arrivals.get(value).into_iter().flatten();
             let arrivals =
                 arrivals.filter(|(receiver, _)| **receiver != node && !is_down(receiver));
             assert_eq!(
                 arrivals.clone().count() + 1 + dead_nodes.len(),
-                nodes,
+                node_count,
                 "value {value} has not reached every node"
             );
-            let last = arrivals.map(|(_, arrival)| *arrival).max();
-            (at - origin, last.unwrap_or(at).saturating_sub(at))
+            let last_arrival = arrivals.map(|(_, arrival)| *arrival).max();
+            (
+                acked_at - start_time,
+                last_arrival.unwrap_or(acked_at).saturating_sub(acked_at),
+            )
         };
-        let live_values = replay.acknowledged.iter();
+        let live_values = replay.acknowledgements.iter();
         let live_values = live_values.filter(|(_, (node, _))| !is_down(node));
-        let mut times: Vec<_> = live_values.map(delivery).collect();
+        let mut times: Vec<_> = live_values.map(delivery_time).collect();
         times.sort_unstable_by_key(|(_, time)| *time);
         Self { times }
     }
@@ -71,10 +77,10 @@ impl DeliveryTimes {
         self.times.len()
     }
 
-    /// Returns how long after `end` all values acknowledged by then had reached every node.
+    /// Returns the time from `end` until every node has all values that were acknowledged by `end`.
     pub fn catch_up_time(&self, end: Duration) -> Duration {
-        let earlier_values = self.times.iter().filter(|(at, _)| *at <= end);
-        let delays = earlier_values.map(|(at, time)| (*at + *time).saturating_sub(end));
+        let earlier_values = self.times.iter().filter(|(acked_at, _)| *acked_at <= end);
+        let delays = earlier_values.map(|(acked_at, time)| (*acked_at + *time).saturating_sub(end));
         delays.max().expect("a value was acknowledged before")
     }
 
@@ -85,7 +91,7 @@ impl DeliveryTimes {
 
     /// Returns the delivery times of the values acknowledged at or after `start`.
     pub fn since(&self, start: Duration) -> Self {
-        let times = self.times.iter().filter(|(at, _)| *at >= start);
+        let times = self.times.iter().filter(|(acked_at, _)| *acked_at >= start);
         Self {
             times: times.copied().collect(),
         }
@@ -100,11 +106,11 @@ type Batches = BTreeSet<(u64, Vec<i64>)>;
 struct Replay {
     /// Pending broadcast requests, by client and message ID.
     requests: BTreeMap<(EndpointId, u64), i64>,
-    /// The node that acknowledged a value first, and when.
-    acknowledged: BTreeMap<i64, (EndpointId, Duration)>,
-    /// The nodes that received a value from another node, and when.
+    /// For each value, the first node to acknowledge it, and the time of that acknowledgement.
+    acknowledgements: BTreeMap<i64, (EndpointId, Duration)>,
+    /// For each value, the time at which each node received it from another node.
     arrivals: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
-    /// The length of the prefix of each origin's log that a node holds, by node and origin.
+    /// The length of the log prefix that each node holds, keyed by node and origin.
     prefix_len: BTreeMap<(EndpointId, (usize, u32)), u64>,
     /// Batches that arrived before their predecessors.
     out_of_order: BTreeMap<(EndpointId, (usize, u32)), Batches>,
@@ -118,12 +124,12 @@ struct Body {
     in_reply_to: Option<u64>,
     message: Option<i64>,
     #[serde(default)]
-    news: Vec<RunOfItems>,
+    news: Vec<LogSegment>,
 }
 
 /// Consecutive items of an origin's log. `after` is the number of items that precede them.
 #[derive(Deserialize)]
-struct RunOfItems {
+struct LogSegment {
     origin: (usize, u32),
     after: u64,
     items: Vec<i64>,
@@ -142,33 +148,35 @@ impl Replay {
             ("broadcast_ok", EventKind::Receive) => {
                 let id = body.in_reply_to.expect("replies name their request");
                 let value = self.requests.remove(&(message.dest, id));
-                let first = (message.src, event.time);
+                let acknowledgement = (message.src, event.time);
                 let value = value.expect("replies answer a request");
-                self.acknowledged.entry(value).or_insert(first);
+                self.acknowledgements
+                    .entry(value)
+                    .or_insert(acknowledgement);
             }
             ("gossip", EventKind::Receive) => {
-                for run in body.news {
-                    self.record_run(message.dest, run, event.time);
+                for segment in body.news {
+                    self.record_segment(message.dest, segment, event.time);
                 }
             }
             _ => {}
         }
     }
 
-    fn record_run(&mut self, node: EndpointId, run: RunOfItems, at: Duration) {
-        let key = (node, run.origin);
+    fn record_segment(&mut self, node: EndpointId, segment: LogSegment, arrived_at: Duration) {
+        let key = (node, segment.origin);
         let prefix_len = self.prefix_len.entry(key).or_default();
-        if run.after > *prefix_len {
+        if segment.after > *prefix_len {
             let out_of_order = self.out_of_order.entry(key).or_default();
-            out_of_order.insert((run.after, run.items));
+            out_of_order.insert((segment.after, segment.items));
             return;
         }
-        let mut next = Some((run.after, run.items));
+        let mut next = Some((segment.after, segment.items));
         while let Some((after, items)) = next.take() {
             for (number, item) in (after + 1..).zip(items) {
                 if number > *prefix_len {
                     let nodes = self.arrivals.entry(item).or_default();
-                    nodes.entry(node).or_insert(at);
+                    nodes.entry(node).or_insert(arrived_at);
                     *prefix_len = number;
                 }
             }

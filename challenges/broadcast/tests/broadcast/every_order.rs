@@ -8,18 +8,23 @@ use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::workload;
 use glomers::Context;
 
-/// After each schedule the nodes keep running, and then every node must return both values.
+/// After the events of each schedule, the nodes keep running for a while. A final read on every node must then return
+/// both values.
 #[test]
 fn values_reach_every_node_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
-    let explored = explore(&scope, |order| {
-        let make = |cx: &Context| Broadcast::new(cx, Windows::balanced());
+    let exploration = explore(&scope, |schedule| {
+        let make_node = |cx: &Context| Broadcast::new(cx, Windows::balanced());
         let load = Load::of(workload::Broadcast)
             .client(0, ["broadcast 1"])
             .client(1, ["broadcast 2"])
             .final_operation(Invocation::new("read", Value::Nil).with("final?", true));
-        order.simulation().nodes(3, make).run(load).assert_valid();
+        schedule
+            .simulation()
+            .nodes(3, make_node)
+            .run(load)
+            .assert_valid();
     });
-    explored.assert_exhausted();
+    exploration.assert_exhausted();
 }

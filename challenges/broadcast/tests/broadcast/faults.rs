@@ -1,5 +1,5 @@
-//! Tests that broadcast survives faults, and how quickly it recovers. Every verdict also checks safety during the
-//! faults: no read may omit a value that it is required to include.
+//! Tests that broadcast survives faults, and how quickly it recovers. Each test also checks safety during the faults: a
+//! read must not omit any value that the checker requires.
 
 use broadcast::Windows;
 use eddy_bench::nemesis::{
@@ -9,9 +9,9 @@ use eddy_bench::simulation::{for_each_seed, for_seeds, ms, secs};
 use tokio::time::sleep;
 
 use crate::delivery::DeliveryTimes;
-use crate::rig::{acknowledged, assert_converged_after, cluster, load, reads};
+use crate::rig::{acknowledged_values, assert_converged_after, cluster, load, reads};
 
-const KINDS: [PartitionKind; 5] = [
+const PARTITION_KINDS: [PartitionKind; 5] = [
     PartitionKind::One,
     PartitionKind::MinorityThird,
     PartitionKind::Majority,
@@ -22,28 +22,33 @@ const KINDS: [PartitionKind; 5] = [
 #[test]
 fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
     for windows in [Windows::frugal(), Windows::balanced()] {
-        for kind in KINDS {
+        for kind in PARTITION_KINDS {
             for_seeds(2, |seed| {
                 let run = cluster(seed, 25, windows)
                     .nemesis(Partition::of([kind]).between(secs(4), secs(12)))
                     .record_all_messages()
                     .run(load());
                 run.assert_valid();
-                let times = DeliveryTimes::of(&run, 25);
+                let times = DeliveryTimes::from_run(&run, 25);
                 let catch_up_time = times.catch_up_time(secs(12));
                 assert!(catch_up_time < secs(2), "{kind:?}: {catch_up_time:?}");
-                // After that the cluster delivers as fast as before.
-                let max = times.since(secs(14)).max();
-                assert!(max < windows.round + ms(215), "{kind:?}: {max:?}");
-                // Two leaves may exchange no messages, so cutting the link between them may drop none.
-                let was_cut = run.net().dropped > 0 || kind == PartitionKind::OneWay;
-                assert!(was_cut, "the partition never cut anything");
+                // After catching up, the cluster delivers as fast as before the partition.
+                let max_latency = times.since(secs(14)).max();
+                assert!(
+                    max_latency < windows.round + ms(215),
+                    "{kind:?}: {max_latency:?}"
+                );
+                // A one-way partition may cut only a link between two leaves of the star. Such a link may carry no
+                // messages, so none are dropped.
+                let partition_took_effect = run.net().dropped > 0 || kind == PartitionKind::OneWay;
+                assert!(partition_took_effect, "the partition never cut anything");
             });
         }
     }
 }
 
-/// In a ring of five, nodes receive messages only from their neighbors, and some links work in only one direction.
+/// In a five-node ring partition, each node receives messages only from its neighbors, and some links work in only one
+/// direction.
 #[test]
 fn small_cluster_converges_after_a_ring_partition_heals() {
     for count in [3, 5] {
@@ -62,32 +67,33 @@ fn small_cluster_converges_after_a_ring_partition_heals() {
 /// During a partition, each side chooses its own hub instead of waiting for the other side.
 #[test]
 fn each_side_of_a_partition_delivers_its_own_values() {
-    const SIDE: usize = 12;
+    const LEFT_SIDE_SIZE: usize = 12;
     for_each_seed(|seed| {
         let run = cluster(seed, 25, Windows::balanced())
-            .script(|world| async move {
+            .script(|network| async move {
                 sleep(secs(4)).await;
-                let left: Vec<usize> = (0..SIDE).collect();
-                let right: Vec<usize> = (SIDE..25).collect();
-                let cut = world.cut(&left, &right);
+                let left: Vec<usize> = (0..LEFT_SIDE_SIZE).collect();
+                let right: Vec<usize> = (LEFT_SIDE_SIZE..25).collect();
+                let partition = network.cut(&left, &right);
                 sleep(secs(12)).await;
-                drop(cut);
+                drop(partition);
             })
             .run(load());
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
         // Allow each side five seconds to detect the partition, and two seconds to deliver a value.
-        let values = acknowledged(&run, 25);
+        let values = acknowledged_values(&run, 25);
         let values_during_fault = values
             .iter()
-            .filter(|value| value.at > secs(9) && value.at < secs(13));
+            .filter(|value| value.acked_at > secs(9) && value.acked_at < secs(13));
         let reads = reads(&run, 25);
         for value in values_during_fault {
             let mut reads_on_same_side = reads.iter().filter(|read| {
-                (read.node < SIDE) == (value.node < SIDE) && read.at > value.at + secs(2)
+                (read.node < LEFT_SIDE_SIZE) == (value.node < LEFT_SIDE_SIZE)
+                    && read.invoked_at > value.acked_at + secs(2)
             });
             let missing = reads_on_same_side.find(|read| !read.values.contains(&value.value));
-            let missing = missing.map(|read| (read.node, read.at));
+            let missing = missing.map(|read| (read.node, read.invoked_at));
             assert_eq!(missing, None, "{value:?} did not reach its side");
         }
     });
@@ -121,22 +127,23 @@ fn paused_hub_is_replaced_and_catches_up() {
         assert!(run.pauses() > 0, "the hub was never paused");
         assert_converged_after(&run, 25, secs(12), secs(2));
         // During the pause, the other nodes still deliver values to each other.
-        let values = acknowledged(&run, 25);
-        let values_during_fault = values.iter().filter(|operation| {
-            operation.node > 0 && operation.at > secs(7) && operation.at < secs(9)
-        });
+        let values = acknowledged_values(&run, 25);
+        let values_during_fault = values
+            .iter()
+            .filter(|value| value.node > 0 && value.acked_at > secs(7) && value.acked_at < secs(9));
         let reads = reads(&run, 25);
         for value in values_during_fault {
             let mut reads_on_other_nodes = reads.iter().filter(|read| read.node > 0);
-            let was_delivered = reads_on_other_nodes
-                .all(|read| read.at < value.at + secs(2) || read.values.contains(&value.value));
+            let was_delivered = reads_on_other_nodes.all(|read| {
+                read.invoked_at < value.acked_at + secs(2) || read.values.contains(&value.value)
+            });
             assert!(was_delivered, "{value:?} waited for the hub");
         }
     });
 }
 
-/// A killed node loses all its values, and recovers them from the other nodes. A value that no other node held is
-/// lost, because a node acknowledges a value before it replicates it.
+/// A killed node loses all its values, and recovers them from the other nodes. Any value that only the killed node held
+/// is lost, because nodes acknowledge values before replicating them.
 #[test]
 fn restarted_node_receives_the_full_state() {
     for target in [Target::Node(0), Target::Node(7)] {
@@ -147,17 +154,18 @@ fn restarted_node_receives_the_full_state() {
                 .run(load());
             assert!(run.failure().is_none(), "{:?}", run.failure());
             assert!(run.kills() > 0, "no node was killed");
-            let Target::Node(victim) = target else {
+            let Target::Node(killed_node) = target else {
                 unreachable!("the targets are nodes")
             };
-            let values = acknowledged(&run, 25);
+            let values = acknowledged_values(&run, 25);
             let surviving_values = values.iter().filter(|value| {
-                value.at < restarted_at && (value.node != victim || value.at + secs(2) < killed_at)
+                value.acked_at < restarted_at
+                    && (value.node != killed_node || value.acked_at + secs(2) < killed_at)
             });
             let surviving_values: Vec<_> = surviving_values.collect();
             for read in reads(&run, 25)
                 .iter()
-                .filter(|operation| operation.at > restarted_at + secs(3))
+                .filter(|read| read.invoked_at > restarted_at + secs(3))
             {
                 let missing = surviving_values
                     .iter()

@@ -1,4 +1,4 @@
-//! Recovery from outages. `DESIGN.md` states the bounds.
+//! Tests that the cluster recovers from outages within the time bounds that `DESIGN.md` states.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::simulation::{Load, Simulation, ms, secs};

@@ -12,10 +12,10 @@ use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_bench::workload;
 use glomers::Context;
 
-/// Creates a cluster of the solution, with 100 ms of latency between nodes.
-pub fn cluster(seed: Seed, count: usize, windows: Windows) -> Simulation {
+/// Creates a cluster that runs the hardened solution, with 100 ms of latency between nodes.
+pub fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
     Simulation::new(seed)
-        .nodes(count, move |cx: &Context| Broadcast::new(cx, windows))
+        .nodes(node_count, move |cx: &Context| Broadcast::new(cx, windows))
         .latency(Latency::constant(ms(100)))
 }
 
@@ -28,81 +28,89 @@ pub fn load() -> Load {
 
 /// An acknowledged value, with the node and time of the acknowledgement.
 #[derive(Clone, Copy, Debug)]
-pub struct Acknowledged {
+pub struct AcknowledgedValue {
     pub value: i64,
     pub node: usize,
-    pub at: Duration,
+    pub acked_at: Duration,
 }
 
 /// A completed read, with its values, node and invocation time.
 pub struct Read {
     pub values: BTreeSet<i64>,
     pub node: usize,
-    pub at: Duration,
+    pub invoked_at: Duration,
 }
 
-fn ok_pairs<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
+fn ok_pairs<'a>(
+    run: &'a Run,
+    operation_name: &'a str,
+) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
     let pairs = run.history().pairs();
-    let pairs = pairs.filter(move |(invocation, _)| invocation.f == f);
+    let pairs = pairs.filter(move |(invocation, _)| invocation.f == operation_name);
     pairs.filter_map(|(invocation, completion)| {
         let completion = completion.filter(|operation| operation.kind == Kind::Ok)?;
         Some((invocation, completion))
     })
 }
 
-/// Returns the node that an operation's client talks to, in a cluster of `count` nodes with one
-/// client each.
-fn node_of(operation: &Operation, count: usize) -> usize {
+/// Returns the node that an operation's client talks to, in a cluster of `node_count` nodes with one client each.
+fn node_for_operation(operation: &Operation, node_count: usize) -> usize {
     match operation.process {
-        Process::Client(client) => client as usize % count,
+        Process::Client(client) => client as usize % node_count,
         Process::Nemesis => panic!("the nemesis is not a client"),
     }
 }
 
-fn integer(value: &Value) -> i64 {
+fn as_integer(value: &Value) -> i64 {
     value.as_int().expect("a value is an integer")
 }
 
-pub fn acknowledged(run: &Run, count: usize) -> Vec<Acknowledged> {
+pub fn acknowledged_values(run: &Run, node_count: usize) -> Vec<AcknowledgedValue> {
     let pairs = ok_pairs(run, "broadcast");
     pairs
-        .map(|(invocation, completion)| Acknowledged {
-            value: integer(&invocation.value),
-            node: node_of(invocation, count),
-            at: completion.time,
+        .map(|(invocation, completion)| AcknowledgedValue {
+            value: as_integer(&invocation.value),
+            node: node_for_operation(invocation, node_count),
+            acked_at: completion.time,
         })
         .collect()
 }
 
-pub fn reads(run: &Run, count: usize) -> Vec<Read> {
+pub fn reads(run: &Run, node_count: usize) -> Vec<Read> {
     let pairs = ok_pairs(run, "read");
     pairs
         .map(|(invocation, completion)| {
             let read_values = completion.value.as_seq().unwrap_or_default();
             Read {
-                values: read_values.iter().map(integer).collect(),
-                node: node_of(invocation, count),
-                at: invocation.time,
+                values: read_values.iter().map(as_integer).collect(),
+                node: node_for_operation(invocation, node_count),
+                invoked_at: invocation.time,
             }
         })
         .collect()
 }
 
-/// Asserts that every read invoked at or after `heal + within` includes every value acknowledged before `heal`.
-pub fn assert_converged_after(run: &Run, count: usize, heal: Duration, within: Duration) {
-    let earlier_values = acknowledged(run, count);
+/// Asserts that every read invoked at or after `healed_at + max_delay` includes every value acknowledged before
+/// `healed_at`.
+pub fn assert_converged_after(
+    run: &Run,
+    node_count: usize,
+    healed_at: Duration,
+    max_delay: Duration,
+) {
+    let earlier_values = acknowledged_values(run, node_count);
     let earlier_values: Vec<_> = earlier_values
         .into_iter()
-        .filter(|value| value.at <= heal)
+        .filter(|value| value.acked_at <= healed_at)
         .collect();
     assert!(
         !earlier_values.is_empty(),
         "no value was acknowledged before the heal"
     );
-    let late_reads: Vec<Read> = reads(run, count);
+    let late_reads: Vec<Read> = reads(run, node_count);
     let late_reads = late_reads
         .into_iter()
-        .filter(|read| read.at >= heal + within);
+        .filter(|read| read.invoked_at >= healed_at + max_delay);
     let mut checked_count = 0;
     for read in late_reads {
         checked_count += 1;
@@ -111,13 +119,13 @@ pub fn assert_converged_after(run: &Run, count: usize, heal: Duration, within: D
             .find(|value| !read.values.contains(&value.value));
         assert!(
             missing.is_none(),
-            "n{} misses {missing:?} at {:?}, healed at {heal:?}",
+            "n{} misses {missing:?} at {:?}, healed at {healed_at:?}",
             read.node,
-            read.at
+            read.invoked_at
         );
     }
     assert!(
-        checked_count > count,
+        checked_count > node_count,
         "there were hardly any reads after the heal"
     );
 }

@@ -32,10 +32,10 @@ fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
     });
 }
 
-/// The bound of three seconds covers the slowest repair, which takes two retry intervals of a leaf, one round and two
-/// hops.
+/// The bound of three seconds covers the slowest repair, which takes two retry intervals at a leaf, one batching
+/// interval at the hub, and two hops.
 #[test]
-fn every_value_is_everywhere_three_seconds_after_a_partition() {
+fn cluster_converges_within_three_seconds_after_a_partition() {
     for_seeds(3, |seed| {
         let run = cluster(seed, 5)
             .nemesis(Partition::halves().between(secs(2), secs(7)))
@@ -47,7 +47,7 @@ fn every_value_is_everywhere_three_seconds_after_a_partition() {
 }
 
 #[test]
-fn idle_cluster_falls_silent() {
+fn idle_cluster_stops_sending_messages() {
     let run = cluster(Seed(1), 5)
         .record_all_messages()
         .run(load().time_limit(secs(2)));
@@ -59,7 +59,7 @@ fn idle_cluster_falls_silent() {
 }
 
 #[test]
-fn random_faults_other_than_crashes_lose_no_value() {
+fn no_value_is_lost_under_random_non_crash_faults() {
     let swarm = Swarm::of(workload::Broadcast)
         .nodes(1..=12)
         .latency_up_to(ms(200))

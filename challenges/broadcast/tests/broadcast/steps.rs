@@ -11,7 +11,7 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_bench::workload;
 use glomers::Context;
 
-use crate::rig::{acknowledged, load, reads};
+use crate::rig::{acknowledged_values, load, reads};
 
 fn cluster(seed: Seed, count: usize, strategy: Variant) -> Simulation {
     Simulation::new(seed)
@@ -19,7 +19,7 @@ fn cluster(seed: Seed, count: usize, strategy: Variant) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// Runs the load and the partitions of challenge 3c.
+/// Runs a strategy under the load and partitions of challenge 3c.
 fn run_with_partitions(seed: Seed, strategy: Variant) -> Run {
     let load = Load::of(workload::Broadcast)
         .rate(10.0)
@@ -32,8 +32,8 @@ fn run_with_partitions(seed: Seed, strategy: Variant) -> Run {
 }
 
 fn lost_count(run: &Run) -> usize {
-    let set = run.results().workload_as::<SetAnalysis>();
-    set.expect("broadcast is a set").lost.len()
+    let set_analysis = run.results().workload_as::<SetAnalysis>();
+    set_analysis.expect("broadcast is a set").lost.len()
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn flood_loses_values_in_a_partition() {
 }
 
 #[test]
-fn every_later_step_loses_no_value_in_a_partition() {
+fn steps_after_flood_survive_a_partition() {
     let steps = [
         Variant::Retry,
         Variant::Gossip,
@@ -69,7 +69,7 @@ fn run_without_faults(strategy: Variant) -> Run {
 }
 
 #[test]
-fn retry_doubles_the_messages_of_flood() {
+fn retry_sends_twice_as_many_messages_as_flood() {
     let [flood, retry] =
         [Variant::Flood, Variant::Retry].map(|step| run_without_faults(step).messages_per_op());
     assert_eq!(retry, 2.0 * flood);
@@ -90,36 +90,37 @@ fn star_and_later_steps_save_messages_and_deliver_within_600_ms() {
         (Variant::Timed, 2.2),
         (Variant::Rounds, 1.1),
     ];
-    for (step, messages_max) in steps {
+    for (step, max_messages_per_op) in steps {
         let run = run_without_faults(step);
-        assert!(run.messages_per_op() < messages_max, "{step:?}");
+        assert!(run.messages_per_op() < max_messages_per_op, "{step:?}");
         assert!(run.stable_latency(1.0) < ms(600), "{step:?}");
     }
 }
 
-/// Pauses the hub, and returns the longest time after a value's acknowledgement at which a read still omits it.
+/// Pauses the hub, and returns the maximum staleness: the longest delay between a value's acknowledgement and a read
+/// that omits the value.
 fn longest_staleness(strategy: Variant) -> Duration {
     let run = cluster(Seed(1), 25, strategy)
         .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))
         .run(load());
     run.assert_valid();
     assert!(run.pauses() > 0, "the hub was never paused");
-    let (values, reads) = (acknowledged(&run, 25), reads(&run, 25));
-    let misses = values
+    let (values, reads) = (acknowledged_values(&run, 25), reads(&run, 25));
+    let staleness_times = values
         .iter()
         .filter(|value| value.node > 0)
         .flat_map(|value| {
             let reads = reads
                 .iter()
-                .filter(|read| read.node > 0 && read.at > value.at);
-            let misses = reads.filter(|read| !read.values.contains(&value.value));
-            misses.map(|read| read.at - value.at)
+                .filter(|read| read.node > 0 && read.invoked_at > value.acked_at);
+            let stale_reads = reads.filter(|read| !read.values.contains(&value.value));
+            stale_reads.map(|read| read.invoked_at - value.acked_at)
         });
-    misses.max().unwrap_or_default()
+    staleness_times.max().unwrap_or_default()
 }
 
 #[test]
-fn timed_waits_for_a_paused_hub_and_rounds_choose_another() {
+fn paused_hub_stalls_timed_strategy_but_not_rounds_strategy() {
     let (timed, rounds) = (
         longest_staleness(Variant::Timed),
         longest_staleness(Variant::Rounds),

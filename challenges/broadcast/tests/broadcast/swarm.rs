@@ -1,11 +1,11 @@
-//! Swarm tests, with clusters, networks and faults generated from a seed.
+//! Swarm tests: many runs, each with a cluster, a network and faults generated from its seed.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-/// Returns a swarm with all faults except crashes, which lose the values that only the crashed node held.
+/// Returns a swarm with all faults except crashes. A crash would lose any value that only the crashed node held.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)
@@ -32,7 +32,7 @@ pub fn run(config: &Configuration) -> Run {
 }
 
 #[test]
-fn random_faults_lose_no_value() {
+fn no_value_is_lost_under_random_faults() {
     swarm().for_each(10, |config| run(config).assert_valid());
 }
 
