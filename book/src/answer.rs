@@ -42,7 +42,7 @@ pub struct RunResponse {
     /// An explanation of the first anomaly, if the run recorded enough data to produce one.
     pub story: Option<AnomalyExplanation>,
     /// The run's metrics.
-    pub figures: Vec<Figure>,
+    pub figures: Vec<Metric>,
     /// The recording, in the format that Eddy's web player reads, without message bodies.
     pub run: Json,
     /// The message bodies.
@@ -75,7 +75,7 @@ pub struct Event {
 
 /// A metric of a run.
 #[derive(Debug, Serialize)]
-pub struct Figure {
+pub struct Metric {
     /// The metric's name, such as `messages-per-op` or `stable-latency-median-ms`. The unit, if any, is the suffix.
     pub name: String,
     /// The measured value.
@@ -179,7 +179,7 @@ pub(crate) fn validate(simulation: &Simulation, load: &Load) -> Result<(), Strin
         .map_err(|problem| format!("{problem:#}"))
 }
 
-fn metrics(run: &Run, table: &MessageTable) -> Vec<Figure> {
+fn metrics(run: &Run, table: &MessageTable) -> Vec<Metric> {
     let results = run.results();
     let to_millis = |latency: Duration| latency.as_secs_f64() * 1000.0;
     let mut metrics = vec![
@@ -217,7 +217,7 @@ fn metrics(run: &Run, table: &MessageTable) -> Vec<Figure> {
         .map(|(name, value)| (name.to_owned(), value));
     common_metrics
         .chain(workload_metrics)
-        .map(|(name, value)| Figure { name, value })
+        .map(|(name, value)| Metric { name, value })
         .collect()
 }
 

@@ -35,6 +35,6 @@ mod own;
 pub mod pictures;
 mod question;
 
-pub use answer::{AnomalyExplanation, Event, Figure, RunResponse, respond};
+pub use answer::{AnomalyExplanation, Event, Metric, RunResponse, respond};
 pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
 pub use question::RunRequest;

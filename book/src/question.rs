@@ -105,7 +105,7 @@ impl Resolved {
 
 impl RunRequest {
     /// Creates a request for the last step of a challenge, with default settings.
-    pub fn about(challenge: &str) -> RunRequest {
+    pub fn for_challenge(challenge: &str) -> RunRequest {
         RunRequest {
             challenge: challenge.to_owned(),
             ..RunRequest::default()

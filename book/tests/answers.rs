@@ -16,7 +16,7 @@ fn simulate(challenge: &str, step: &str, commands: &str) -> RunResponse {
     let request = RunRequest {
         step: Some(step.to_owned()),
         commands: commands.to_owned(),
-        ..RunRequest::about(challenge)
+        ..RunRequest::for_challenge(challenge)
     };
     respond(&request).expect("the request is valid")
 }
@@ -111,10 +111,10 @@ fn command_does_not_affect_earlier_messages() {
 
 #[test]
 fn invalid_request_error_lists_valid_choices() {
-    let broadcast = RunRequest::about("broadcast");
+    let broadcast = RunRequest::for_challenge("broadcast");
     let cases = [
         (
-            RunRequest::about("chess"),
+            RunRequest::for_challenge("chess"),
             "there are echo, unique-ids, broadcast",
         ),
         (

@@ -33,7 +33,7 @@ pub mod whole {
         async fn background(&self, set: &Set, cx: &Context) {
             loop {
                 cx.sleep(Duration::from_millis(400)).await;
-                let elements = set.now();
+                let elements = set.snapshot();
                 let message = Elements { elements };
                 for peer in cx.peers() {
                     cx.send(peer, &message);

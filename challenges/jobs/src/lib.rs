@@ -15,7 +15,7 @@ use std::rc::Rc;
 use glomers::prelude::*;
 
 use self::hardened::balancer::Balancer;
-use self::hardened::message::{Answer, Ask, Capacity, JobId, Outcome, Report, Run};
+use self::hardened::message::{Answer, Capacity, JobId, Outcome, Report, Run, StatusQuery};
 use self::hardened::{chase, delivery};
 use self::steps::Kind;
 
@@ -40,7 +40,7 @@ pub enum Request {
     /// Runs a job for another node.
     Run(Run),
     /// Queries the status of a job that another node has sent here.
-    Ask(Ask),
+    Ask(StatusQuery),
     /// Checks whether this node is alive.
     Probe(Report),
     /// Another node reports its load.
@@ -52,7 +52,7 @@ pub enum Request {
 #[serde(tag = "type", rename_all = "snake_case")]
 pub(crate) enum PeerRequest {
     Run(Run),
-    Ask(Ask),
+    Ask(StatusQuery),
     Probe(Report),
     Report(Report),
 }

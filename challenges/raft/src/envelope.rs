@@ -35,8 +35,14 @@ impl<C> Envelope<C> {
     }
 
     /// Splits the envelope into its packet and its note.
-    pub fn open(self) -> (Packet<C>, Option<Note>) {
+    pub fn into_packet_and_note(self) -> (Packet<C>, Option<Note>) {
         let (term, rpc) = (self.term, self.rpc);
         (Packet { term, rpc }, self.admission)
+    }
+
+    /// Deprecated name of [`Self::into_packet_and_note`].
+    #[deprecated(since = "0.2.0", note = "renamed to `into_packet_and_note`")]
+    pub fn open(self) -> (Packet<C>, Option<Note>) {
+        self.into_packet_and_note()
     }
 }

@@ -102,7 +102,11 @@ pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
     Purpose, Report, Status,
 };
-pub use self::disk::{Disk, Disks, FileDisk, MemoryDisk, REPLACEMENT, Written, data_dir};
+pub use self::disk::{
+    Disk, DiskWriteFuture, Disks, FileDisk, MemoryDisk, NODE_REPLACEMENT_HINT, data_dir,
+};
+#[expect(deprecated, reason = "released names")]
+pub use self::disk::{REPLACEMENT, Written};
 pub use self::envelope::Envelope;
 pub use self::exact_json::ExactJson;
 pub use self::log::Log;

@@ -70,7 +70,7 @@ impl<C: Clone> Log<C> {
 
     /// Returns as many entries from `index` on as fit in `max_bytes` bytes. The first entry is always included, even if
     /// it is too large.
-    pub fn from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
+    pub fn entries_from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
     where
         C: Command,
     {
@@ -83,6 +83,15 @@ impl<C: Clone> Log<C> {
         };
         let rest = self.entries.get(start..).unwrap_or_default();
         rest.iter().take_while(fits).cloned().collect()
+    }
+
+    /// Deprecated name of [`Self::entries_from`].
+    #[deprecated(since = "0.2.0", note = "renamed to `entries_from`")]
+    pub fn from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
+    where
+        C: Command,
+    {
+        self.entries_from(index, max_bytes)
     }
 
     /// Stores an entry at its index and removes all later entries.
@@ -149,10 +158,16 @@ impl<C: Clone> Log<C> {
     }
 
     /// Returns the last index of a term, if the log has an entry of that term.
-    pub fn last_of_term(&self, term: Term) -> Option<Index> {
+    pub fn last_index_of_term(&self, term: Term) -> Option<Index> {
         let end = self.entries.partition_point(|entry| entry.term <= term);
         let last = self.last_included_index + end as Index;
         (self.term_at(last) == Some(term)).then_some(last)
+    }
+
+    /// Deprecated name of [`Self::last_index_of_term`].
+    #[deprecated(since = "0.2.0", note = "renamed to `last_index_of_term`")]
+    pub fn last_of_term(&self, term: Term) -> Option<Index> {
+        self.last_index_of_term(term)
     }
 
     /// Returns the first index of a term, or the first index after the snapshot if the term began
@@ -253,11 +268,11 @@ mod tests {
     #[test]
     fn last_of_term_considers_the_snapshot_boundary() {
         let mut log = log(&[1, 1, 4, 4, 6]);
-        assert_eq!(log.last_of_term(4), Some(4));
-        assert_eq!(log.last_of_term(5), None);
+        assert_eq!(log.last_index_of_term(4), Some(4));
+        assert_eq!(log.last_index_of_term(5), None);
         log.compact(4, 4);
-        assert_eq!(log.last_of_term(4), Some(4));
-        assert_eq!(log.last_of_term(1), None);
+        assert_eq!(log.last_index_of_term(4), Some(4));
+        assert_eq!(log.last_index_of_term(1), None);
     }
 
     #[test]
@@ -292,8 +307,8 @@ mod tests {
     #[test]
     fn byte_limit_always_allows_one_entry() {
         let log = log(&[1, 1, 1, 1]);
-        assert_eq!(log.from(2, 2).len(), 2);
-        assert_eq!(log.from(2, 0).len(), 1);
-        assert_eq!(log.from(5, 100).len(), 0);
+        assert_eq!(log.entries_from(2, 2).len(), 2);
+        assert_eq!(log.entries_from(2, 0).len(), 1);
+        assert_eq!(log.entries_from(5, 100).len(), 0);
     }
 }

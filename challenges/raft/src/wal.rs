@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::admission::AdmissionState;
-use crate::disk::{Disk, REPLACEMENT};
+use crate::disk::{Disk, NODE_REPLACEMENT_HINT};
 use crate::message::Command;
 use crate::persistent::{Persistent, Record};
 
@@ -233,7 +233,7 @@ impl Wal {
             }
         };
         Err(Error::crash(format!(
-            "{name} {damage}: refusing to start, since votes or entries may be missing. {REPLACEMENT}"
+            "{name} {damage}: refusing to start, since votes or entries may be missing. {NODE_REPLACEMENT_HINT}"
         )))
     }
 
@@ -285,8 +285,14 @@ impl Wal {
     }
 
     /// Returns whether the log should be compacted, that is, rewritten from a snapshot.
-    pub fn is_long(&self) -> bool {
+    pub fn should_compact(&self) -> bool {
         self.size_bytes > self.rewrite_threshold()
+    }
+
+    /// Deprecated name of [`Self::should_compact`].
+    #[deprecated(since = "0.2.0", note = "renamed to `should_compact`")]
+    pub fn is_long(&self) -> bool {
+        self.should_compact()
     }
 
     /// Returns whether the log must be compacted even if a follower still needs its entries.

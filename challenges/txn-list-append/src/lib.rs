@@ -3,7 +3,7 @@
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
 //! - Module [`steps`] contains the lesson's earlier steps, in submodules `keys` and `whole`.
-//! - Module [`hardened`] contains [`OnLog`], the default solution, which builds on the [`raft`] crate.
+//! - Module [`hardened`] contains [`RaftNode`], the default solution, which builds on the [`raft`] crate.
 
 pub mod hardened;
 pub mod steps;
@@ -12,10 +12,16 @@ pub mod steps;
 mod simple;
 mod strategy;
 
+#[expect(deprecated, reason = "a released name")]
+pub use hardened::OnLog;
 pub use hardened::lists;
 pub use hardened::lists::{Function, Lists, MicroOp, Transaction};
-pub use hardened::{OnLog, REQUEST_TIMEOUT, Request};
-pub use simple::Database as OnRoot;
+pub use hardened::{REQUEST_TIMEOUT, RaftNode, Request};
+pub use simple::Database;
 pub use steps::node;
 pub use steps::node::Reply;
 pub use strategy::Strategy;
+
+/// Deprecated name of [`Database`].
+#[deprecated(since = "0.2.0", note = "renamed to `Database`")]
+pub type OnRoot = Database;

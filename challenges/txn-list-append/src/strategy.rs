@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
 use raft::{Disk, Options};
 
-use crate::OnLog;
+use crate::RaftNode;
 use crate::simple::Database;
 use crate::steps::keys::Keys;
 use crate::steps::node::StepNode;
@@ -40,7 +40,7 @@ impl Strategy {
             Self::Keys => AnyNode::new(StepNode(Keys)),
             Self::Whole => AnyNode::new(StepNode(Whole)),
             Self::Simple => AnyNode::new(Database::default()),
-            Self::Raft => AnyNode::new(OnLog::new(cx, disk()?, options)?),
+            Self::Raft => AnyNode::new(RaftNode::new(cx, disk()?, options)?),
         })
     }
 }

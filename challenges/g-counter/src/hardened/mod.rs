@@ -239,7 +239,7 @@ impl GCounter {
         let own_share = self
             .own_share
             .get()
-            .followed_by(self.recovered_total.get() + added_total);
+            .next_version(self.recovered_total.get() + added_total);
         share::replace(self.own_share.get(), own_share, cx).await;
         self.own_share.set(own_share);
         self.update_progress(|progress| progress.stored_total = added_total);
@@ -253,7 +253,7 @@ impl GCounter {
         let mut read_tasks = JoinSet::new();
         for node in cx.peers() {
             let (node, cx) = (node.clone(), cx.clone());
-            read_tasks.spawn_local(async move { (share::of(&node, &cx).await, node) });
+            read_tasks.spawn_local(async move { (share::read_share(&node, &cx).await, node) });
         }
         while let Some(result) = read_tasks.join_next().await {
             let (share, node) = result.expect("reading a share does not panic");

@@ -20,9 +20,15 @@ pub struct Share {
 
 impl Share {
     /// Returns the next version of the share, with the given total.
-    pub fn followed_by(self, total: u128) -> Share {
+    pub fn next_version(self, total: u128) -> Share {
         let version = self.version + 1;
         Share { version, total }
+    }
+
+    /// Deprecated name of [`Self::next_version`].
+    #[deprecated(since = "0.2.0", note = "renamed to `next_version`")]
+    pub fn followed_by(self, total: u128) -> Share {
+        self.next_version(total)
     }
 }
 
@@ -38,7 +44,7 @@ impl Share {
 pub async fn take_over(cx: &Context) -> Share {
     let increment = |stored_json: Option<Box<RawValue>>| {
         let share = parse(cx.id(), stored_json.as_deref(), cx);
-        to_raw_value(&share.followed_by(share.total)).expect("a share can be written as JSON")
+        to_raw_value(&share.next_version(share.total)).expect("a share can be written as JSON")
     };
     let stored_json = with_retries(cx, async |cx| cx.seq_kv().update(cx.id(), increment).await)
         .await
@@ -57,7 +63,7 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
         Ok(()) => {}
         // An earlier attempt whose reply was lost may have succeeded.
         Err(error) if error.code == ErrorCode::PreconditionFailed => {
-            let stored_share = of(cx.id(), cx).await;
+            let stored_share = read_share(cx.id(), cx).await;
             assert_eq!(stored_share, new, "only one process writes a node's share");
         }
         Err(error) => panic!("the share cannot be replaced: {error}"),
@@ -72,12 +78,18 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
 /// # Panics
 ///
 /// Panics if seq-kv rejects the request.
-pub async fn of(node: &str, cx: &Context) -> Share {
+pub async fn read_share(node: &str, cx: &Context) -> Share {
     let stored_json: Option<Box<RawValue>> =
         with_retries(cx, async |cx| cx.seq_kv().read(node).await)
             .await
             .unwrap_or_else(|error| panic!("the share of {node} cannot be read: {error}"));
     parse(node, stored_json.as_deref(), cx)
+}
+
+/// Deprecated name of [`read_share`].
+#[deprecated(since = "0.2.0", note = "renamed to `read_share`")]
+pub async fn of(node: &str, cx: &Context) -> Share {
+    read_share(node, cx).await
 }
 
 /// Parses the value of a node's key, and stops this node if it is not a share.
@@ -110,7 +122,7 @@ mod tests {
 
     #[test]
     fn total_above_64_bits_is_stored_exactly() {
-        let share = Share::default().followed_by(2 * u128::from(u64::MAX) + 1);
+        let share = Share::default().next_version(2 * u128::from(u64::MAX) + 1);
         let json = serde_json::to_string(&share).expect("a share can be written");
         assert_eq!(json, r#"{"version":1,"total":36893488147419103231}"#);
         assert_eq!(serde_json::from_str::<Share>(&json).ok(), Some(share));

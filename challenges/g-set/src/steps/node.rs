@@ -39,8 +39,14 @@ impl Set {
     }
 
     /// Returns a snapshot of the elements.
-    pub fn now(&self) -> Rc<BTreeSet<i64>> {
+    pub fn snapshot(&self) -> Rc<BTreeSet<i64>> {
         Rc::clone(&self.0.borrow())
+    }
+
+    /// Deprecated name of [`Self::snapshot`].
+    #[deprecated(since = "0.2.0", note = "renamed to `snapshot`")]
+    pub fn now(&self) -> Rc<BTreeSet<i64>> {
+        self.snapshot()
     }
 }
 
@@ -102,7 +108,7 @@ impl<S: Step> Node for StepNode<S> {
                 Reply::AddOk {}
             }
             Request::Read => Reply::ReadOk {
-                value: self.set.now(),
+                value: self.set.snapshot(),
             },
             Request::Gossip(message) => {
                 for element in self.step.elements(message, cx) {
@@ -112,7 +118,7 @@ impl<S: Step> Node for StepNode<S> {
             }
         };
         cx.show(|| {
-            let elements = self.set.now();
+            let elements = self.set.snapshot();
             match elements.len() {
                 count @ ..=MAX_DISPLAYED_ELEMENTS => json!({ "has": *elements, "count": count }),
                 count => json!({ "count": count }),

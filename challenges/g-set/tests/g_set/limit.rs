@@ -60,7 +60,10 @@ fn int_value(value: &Value) -> i64 {
     value.as_int().expect("elements are integers")
 }
 
-fn succeeded<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
+fn successful_ops<'a>(
+    run: &'a Run,
+    f: &'a str,
+) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
     let pairs = run.history().pairs().filter(move |(op, _)| op.f == f);
     let pairs = pairs.filter_map(|(op, completion)| Some((op, completion?)));
     pairs.filter(|(_, completion)| completion.kind == Kind::Ok)

@@ -216,7 +216,9 @@ impl Balancer {
                     assignments.push(Assignment { job, to, mode });
                 }
                 Choice::Later(to) => {
-                    update_worker(&mut workers, to, |worker| worker.book(now, job.units));
+                    update_worker(&mut workers, to, |worker| {
+                        worker.reserve_slot(now, job.units)
+                    });
                     still_waiting.push(job);
                 }
                 Choice::Wait => still_waiting.push(job),

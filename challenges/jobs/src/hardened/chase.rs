@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::PeerRequest;
 use crate::hardened::balancer::Balancer;
 use crate::hardened::health::MAX_MISSED_REPLIES;
-use crate::hardened::message::{Answer, Ask, Attempt, JobId, Outcome};
+use crate::hardened::message::{Answer, Attempt, JobId, Outcome, StatusQuery};
 use crate::hardened::peer::Peer;
 
 /// A reply is overdue this long after its expected time.
@@ -112,7 +112,7 @@ async fn query_job_status(
     withdraw: bool,
 ) -> Option<Outcome> {
     loop {
-        let query = Ask {
+        let query = StatusQuery {
             job: job.clone(),
             attempt,
             withdraw,

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::PeerRequest;
 use crate::hardened::balancer::{Assignment, Balancer};
 use crate::hardened::chase::{AttemptResult, OVERDUE_AFTER, poll_job_status};
-use crate::hardened::message::{Answer, Ask, Attempt, Mode, Outcome, Run};
+use crate::hardened::message::{Answer, Attempt, Mode, Outcome, Run, StatusQuery};
 use crate::hardened::worker::{JobStatus, Refusal};
 use crate::steps::Job;
 
@@ -101,7 +101,7 @@ fn expected_reply_time(balancer: &Balancer, job: &Job, to: usize, now: Instant) 
     let workers = balancer.candidates(now);
     let worker = workers.iter().find(|worker| worker.position == to);
     worker.map_or(Duration::ZERO, |worker| {
-        worker.start(now) - now + worker.service_time(job.units) + worker.one_way
+        worker.earliest_start(now) - now + worker.service_time(job.units) + worker.one_way
     })
 }
 
@@ -225,7 +225,7 @@ impl Balancer {
     }
 
     /// Answers a status query about a job.
-    pub fn handle_status_query(self: &Rc<Self>, from: usize, query: &Ask) -> Outcome {
+    pub fn handle_status_query(self: &Rc<Self>, from: usize, query: &StatusQuery) -> Outcome {
         self.record_report(from, &query.report, None);
         let now = Instant::now();
         let intake = &mut *self.intake.borrow_mut();

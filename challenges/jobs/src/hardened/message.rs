@@ -84,7 +84,7 @@ pub struct Run {
 
 /// A status query about an overdue job.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Ask {
+pub struct StatusQuery {
     /// The job.
     pub job: JobId,
     /// The attempt in question. If the receiver does not have the job, it promises to refuse this attempt and all
@@ -96,7 +96,11 @@ pub struct Ask {
     pub report: Report,
 }
 
-/// An answer to [`Run`], [`Ask`] or a probe.
+/// Deprecated name of [`StatusQuery`].
+#[deprecated(since = "0.2.0", note = "renamed to `StatusQuery`")]
+pub type Ask = StatusQuery;
+
+/// An answer to [`Run`], [`StatusQuery`] or a probe.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Answer {
     /// The status of the job or the node.
@@ -123,7 +127,7 @@ pub enum Outcome {
     },
     /// The attempt has not started and never will.
     Refused {
-        /// `true` if an [`Ask`] has canceled the attempt, and `false` if no slot is free.
+        /// `true` if a [`StatusQuery`] has canceled the attempt, and `false` if no slot is free.
         withdrawn: bool,
     },
     /// The node is alive. This is the reply to a probe.

@@ -159,7 +159,7 @@ impl Peer {
         if mode != Mode::Anywhere
             && let Some(worker) = self.candidate(0, now)
         {
-            let end = worker.start(now) + worker.service_time(units);
+            let end = worker.earliest_start(now) + worker.service_time(units);
             self.in_flight.push_back((self.last_sent_number, end));
         }
         self.last_sent_number

@@ -39,14 +39,14 @@ impl Policy for Best {
         } = *situation;
         // Choose the worker that would finish the job first. In a tie, prefer this node.
         let finish_time = |worker: &&Candidate| {
-            let end = worker.start(now) + worker.service_time(job.units) + worker.one_way;
+            let end = worker.earliest_start(now) + worker.service_time(job.units) + worker.one_way;
             (end, worker.position != me)
         };
         let worker = workers
             .iter()
             .min_by_key(finish_time)
             .expect("there is a worker");
-        let is_free = worker.start(now) <= now + worker.one_way + ARRIVE_EARLY;
+        let is_free = worker.earliest_start(now) <= now + worker.one_way + ARRIVE_EARLY;
         let is_local = is_free && worker.position == me;
         match situation.dispatcher {
             Some(dispatcher) if !job.is_passed && !is_local => Choice::Pass(dispatcher),

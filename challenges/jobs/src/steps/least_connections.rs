@@ -12,6 +12,6 @@ pub struct LeastConnections;
 
 impl Policy for LeastConnections {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {
-        situation.least(rng, |worker| worker.outstanding)
+        situation.choose_min_by_key(rng, |worker| worker.outstanding)
     }
 }

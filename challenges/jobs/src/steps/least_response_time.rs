@@ -13,7 +13,7 @@ pub struct LeastResponseTime;
 
 impl Policy for LeastResponseTime {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {
-        situation.least(rng, |worker| {
+        situation.choose_min_by_key(rng, |worker| {
             worker.response.as_micros() * (worker.outstanding as u128 + 1)
         })
     }

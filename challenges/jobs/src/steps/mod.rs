@@ -71,16 +71,28 @@ impl Candidate {
     }
 
     /// Returns the earliest start time of a job sent at `now`.
-    pub fn start(&self, now: Instant) -> Instant {
+    pub fn earliest_start(&self, now: Instant) -> Instant {
         let arrival = now + self.one_way;
         self.free_at
             .first()
             .map_or(arrival, |&free_at| free_at.max(arrival))
     }
 
+    /// Deprecated name of [`Self::earliest_start`].
+    #[deprecated(since = "0.2.0", note = "renamed to `earliest_start`")]
+    pub fn start(&self, now: Instant) -> Instant {
+        self.earliest_start(now)
+    }
+
     /// Reserves the earliest free slot for a job sent at `now`.
+    pub fn reserve_slot(&mut self, now: Instant, units: u64) {
+        self.occupy(self.earliest_start(now) + self.service_time(units));
+    }
+
+    /// Deprecated name of [`Self::reserve_slot`].
+    #[deprecated(since = "0.2.0", note = "renamed to `reserve_slot`")]
     pub fn book(&mut self, now: Instant, units: u64) {
-        self.occupy(self.start(now) + self.service_time(units));
+        self.reserve_slot(now, units)
     }
 
     /// Marks the earliest free slot as busy until `end`.
@@ -93,7 +105,7 @@ impl Candidate {
 
     /// Records a job sent at `now`: reserves a slot and increments the job counts.
     pub fn assign(&mut self, now: Instant, units: u64) {
-        self.book(now, units);
+        self.reserve_slot(now, units);
         self.outstanding += 1;
         self.jobs += 1;
     }
@@ -113,12 +125,22 @@ pub struct Situation<'a> {
 
 impl Situation<'_> {
     /// Chooses the worker with the lowest key, breaking ties at random.
-    pub fn least<K: Ord>(&self, rng: &mut Random<'_>, key: impl Fn(&Candidate) -> K) -> Choice {
+    pub fn choose_min_by_key<K: Ord>(
+        &self,
+        rng: &mut Random<'_>,
+        key: impl Fn(&Candidate) -> K,
+    ) -> Choice {
         let worker = self
             .workers
             .iter()
             .min_by_key(|worker| (key(worker), rng.random::<u32>()));
         Choice::Run(worker.expect("there is at least one worker").position)
+    }
+
+    /// Deprecated name of [`Self::choose_min_by_key`].
+    #[deprecated(since = "0.2.0", note = "renamed to `choose_min_by_key`")]
+    pub fn least<K: Ord>(&self, rng: &mut Random<'_>, key: impl Fn(&Candidate) -> K) -> Choice {
+        self.choose_min_by_key(rng, key)
     }
 }
 

@@ -12,7 +12,7 @@ pub struct Uniform;
 
 impl Policy for Uniform {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {
-        // All workers tie on the empty key, and `least` breaks ties at random.
-        situation.least(rng, |_| ())
+        // All workers tie on the empty key, and `choose_min_by_key` breaks ties at random.
+        situation.choose_min_by_key(rng, |_| ())
     }
 }

@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets};
 use crate::steps::node::Step;
 use crate::steps::read_write::ReadWrite;
 
@@ -22,7 +22,7 @@ impl Step for CompareAndSet {
         Ok(log.len() as u64 - 1)
     }
 
-    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found> {
+    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<MessagesByKey> {
         ReadWrite.poll(offsets, logs, cx).await
     }
 }

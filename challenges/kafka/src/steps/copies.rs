@@ -11,7 +11,7 @@ use glomers::prelude::*;
 use tokio::sync::{Mutex, OnceCell};
 
 use crate::steps::leader::{Leader, leader};
-use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets};
 use crate::steps::node::{Request, Step};
 
 /// Forwards requests to the leader of each key, which replicates synchronously.
@@ -36,7 +36,7 @@ impl Step for Copies {
         Ok(logs.append(&key, msg))
     }
 
-    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found> {
+    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<MessagesByKey> {
         self.recover(logs, cx).await;
         Leader.poll(offsets, logs, cx).await
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 
 use crate::hardened::placement::shard_of;
-use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets};
 use crate::steps::node::{Request, Step};
 
 /// Forwards sends and polls to the leader of each key.
@@ -23,13 +23,13 @@ impl Step for Leader {
         Ok(reply.offset)
     }
 
-    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found> {
+    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<MessagesByKey> {
         let mut offsets_by_leader: BTreeMap<&NodeId, Offsets> = BTreeMap::new();
         for (key, from) in offsets {
             let offsets = offsets_by_leader.entry(leader(&key, cx)).or_default();
             offsets.insert(key, from);
         }
-        let mut messages = Found::new();
+        let mut messages = MessagesByKey::new();
         for (leader, offsets) in offsets_by_leader {
             if **leader == *cx.id() {
                 messages.extend(logs.read(&offsets));
@@ -57,5 +57,5 @@ struct SendOk {
 /// The leader's reply to a poll.
 #[derive(Deserialize)]
 struct PollOk {
-    msgs: Found,
+    msgs: MessagesByKey,
 }

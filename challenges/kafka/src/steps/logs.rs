@@ -13,7 +13,11 @@ pub type Key = Rc<str>;
 pub type Offsets = BTreeMap<Key, u64>;
 
 /// The result of a poll: for each key, a list of `(offset, message)` pairs.
-pub type Found = BTreeMap<Key, Vec<(u64, Value)>>;
+pub type MessagesByKey = BTreeMap<Key, Vec<(u64, Value)>>;
+
+/// Deprecated name of [`MessagesByKey`].
+#[deprecated(since = "0.2.0", note = "renamed to `MessagesByKey`")]
+pub type Found = MessagesByKey;
 
 /// All logs of a node by key. The position of a message in its log is its offset.
 #[derive(Default)]
@@ -29,7 +33,7 @@ impl Logs {
     }
 
     /// Returns the messages of each requested log, starting at the given offset.
-    pub fn read(&self, offsets: &Offsets) -> Found {
+    pub fn read(&self, offsets: &Offsets) -> MessagesByKey {
         let logs = self.0.borrow();
         let messages = offsets.iter().filter_map(|(key, from)| {
             let log = logs.get(key)?;

@@ -4,7 +4,7 @@
 
 use glomers::prelude::*;
 
-use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets};
 use crate::steps::node::Step;
 
 /// Keeps the logs in the memory of this node.
@@ -15,7 +15,7 @@ impl Step for Memory {
         Ok(logs.append(&key, msg))
     }
 
-    async fn poll(&self, offsets: Offsets, logs: &Logs, _cx: &Context) -> Result<Found> {
+    async fn poll(&self, offsets: Offsets, logs: &Logs, _cx: &Context) -> Result<MessagesByKey> {
         Ok(logs.read(&offsets))
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-use crate::steps::logs::{Found, Key, Logs, Offsets};
+use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets};
 
 /// The part of a node that differs between steps: where the logs are stored.
 #[allow(
@@ -17,7 +17,7 @@ pub trait Step: 'static {
     async fn send(&self, key: Key, msg: Value, logs: &Logs, cx: &Context) -> Result<u64>;
 
     /// Returns the messages of each requested log, starting at the given offset.
-    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<Found>;
+    async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<MessagesByKey>;
 }
 
 /// The requests of clients. `Copy` and `Logs` come from other nodes.
@@ -57,7 +57,7 @@ pub enum Reply {
         offset: u64,
     },
     PollOk {
-        msgs: Found,
+        msgs: MessagesByKey,
     },
     CommitOffsetsOk,
     ListCommittedOffsetsOk {

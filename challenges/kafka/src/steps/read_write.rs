@@ -5,7 +5,7 @@
 
 use glomers::prelude::*;
 
-use crate::steps::logs::{Found, Key, Logs, Offsets, messages_from};
+use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets, messages_from};
 use crate::steps::node::Step;
 
 /// Reads a log from lin-kv, and writes it back with one more message.
@@ -19,8 +19,8 @@ impl Step for ReadWrite {
         Ok(log.len() as u64 - 1)
     }
 
-    async fn poll(&self, offsets: Offsets, _logs: &Logs, cx: &Context) -> Result<Found> {
-        let mut messages = Found::new();
+    async fn poll(&self, offsets: Offsets, _logs: &Logs, cx: &Context) -> Result<MessagesByKey> {
+        let mut messages = MessagesByKey::new();
         for (key, from) in offsets {
             let log: Option<Vec<Value>> = cx.lin_kv().read(&key).await?;
             messages.insert(key, messages_from(&log.unwrap_or_default(), from));

@@ -7,7 +7,7 @@ use glomers::Context;
 use kafka::Variant;
 use serde_json::json;
 
-use crate::driven::Driven;
+use crate::driven::ControlledNode;
 use crate::outages::{Bounds, assert_recovers};
 
 #[test]
@@ -35,7 +35,7 @@ fn sends_succeed_if_round_trips_exceed_the_call_timeout() {
 fn deeply_nested_message_is_rejected() {
     for variant in [Variant::Simple, Variant::InSync] {
         let make_node = move |cx: &Context| variant.node(cx);
-        let mut node = Driven::start("n0", &["n0"], make_node).expect("the node starts");
+        let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
         for (depth, expected_code) in [(100, None), (101, Some(12)), (125, Some(12))] {
             let msg = (0..depth).fold(json!(0), |inner, _| json!([inner]));
             node.send(

@@ -17,6 +17,15 @@ pub struct Envelope {
     pub admission: Option<Note>,
 }
 
+impl From<Packet> for Envelope {
+    fn from(packet: Packet) -> Self {
+        Self {
+            packet,
+            admission: None,
+        }
+    }
+}
+
 /// A message and its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packet {

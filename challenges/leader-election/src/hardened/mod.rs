@@ -131,7 +131,7 @@ impl Lease {
                     voted_for: voted_for.as_ref().map(ToString::to_string),
                 });
             match record {
-                Some(record) if wal.is_long() => wal.rewrite(vec![record]).await?,
+                Some(record) if wal.should_compact() => wal.rewrite(vec![record]).await?,
                 _ => wal.write(Vec::from_iter(record)).await?,
             }
             if let Some((term, _)) = vote {

@@ -30,7 +30,7 @@ fn corruption_never_causes_term_reuse() {
         2
     );
     assert_eq!(
-        dir.assert_damage_loses_nothing(&leader_request)[0]["term"],
+        dir.assert_no_silent_data_loss(&leader_request)[0]["term"],
         3
     );
 }

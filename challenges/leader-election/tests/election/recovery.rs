@@ -8,7 +8,7 @@ use raft::{Disks, MemoryDisk};
 
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
+    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LeaderElection> {
@@ -38,10 +38,10 @@ fn cluster_recovers_from_outages_within_time_bounds() {
 
 #[test]
 fn cluster_survives_disk_loss_on_each_node() {
-    assert_survives_loss_of_each_disk(node, load);
+    assert_survives_rolling_disk_loss(node, load);
 }
 
 #[test]
 fn disk_loss_in_the_only_quorum_is_safe() {
-    assert_survives_loss_in_the_only_quorum(node, load);
+    assert_survives_disk_loss_during_partition(node, load);
 }

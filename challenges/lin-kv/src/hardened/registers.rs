@@ -68,9 +68,15 @@ impl StateMachine for Registers {
 
 impl Registers {
     /// Returns a short label for each register, such as `x=1`.
-    pub fn words(&self) -> Vec<String> {
+    pub fn labels(&self) -> Vec<String> {
         let labels = self.0.iter().map(|(key, value)| format!("{key}={value}"));
         labels.collect()
+    }
+
+    /// Deprecated name of [`Self::labels`].
+    #[deprecated(since = "0.2.0", note = "renamed to `labels`")]
+    pub fn words(&self) -> Vec<String> {
+        self.labels()
     }
 
     /// Returns the value of a key.

@@ -29,7 +29,7 @@ impl Step for Copies {
     type Answer = Copied;
 
     async fn perform(&self, operation: &Operation, cx: &Context) -> Result<ExactJson> {
-        let value = operation.on(&mut self.0.borrow_mut())?;
+        let value = operation.apply_to(&mut self.0.borrow_mut())?;
         if let Operation::Change(_) = operation {
             for peer in cx.peers() {
                 let change = operation.clone();
@@ -41,7 +41,7 @@ impl Step for Copies {
 
     fn receive(&self, Copy { change }: Copy, _cx: &Context) -> Copied {
         // A compare-and-set can fail here even though it succeeded at the sender. The replicas have then diverged.
-        let _ = change.on(&mut self.0.borrow_mut());
+        let _ = change.apply_to(&mut self.0.borrow_mut());
         Copied {}
     }
 }

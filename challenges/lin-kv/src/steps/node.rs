@@ -42,7 +42,7 @@ pub enum Operation {
 
 impl Operation {
     /// Applies the operation to one replica of the registers.
-    pub fn on(&self, registers: &mut Registers) -> Result<ExactJson> {
+    pub fn apply_to(&self, registers: &mut Registers) -> Result<ExactJson> {
         match self {
             Self::Read(key) => Ok(registers.read(key)?),
             Self::Change(change) => {
@@ -52,12 +52,24 @@ impl Operation {
         }
     }
 
+    /// Deprecated name of [`Self::apply_to`].
+    #[deprecated(since = "0.2.0", note = "renamed to `apply_to`")]
+    pub fn on(&self, registers: &mut Registers) -> Result<ExactJson> {
+        self.apply_to(registers)
+    }
+
     /// Returns a short label for diagrams, such as `x=1`.
-    pub fn word(&self) -> String {
+    pub fn label(&self) -> String {
         match self {
             Self::Read(key) => format!("{key}?"),
             Self::Change(change) => Registers::describe(change),
         }
+    }
+
+    /// Deprecated name of [`Self::label`].
+    #[deprecated(since = "0.2.0", note = "renamed to `label`")]
+    pub fn word(&self) -> String {
+        self.label()
     }
 }
 
@@ -123,13 +135,24 @@ pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<Ex
 }
 
 /// Sends a request to another node, and waits at most `timeout` for its reply.
-pub fn ask<A: DeserializeOwned>(
+pub fn call_peer<A: DeserializeOwned>(
     node: &str,
     message: &impl Serialize,
     timeout: Duration,
     cx: &Context,
 ) -> Call<A> {
     cx.call_within(timeout, node, &OutgoingRequest::<(), _>::Peer(message))
+}
+
+/// Deprecated name of [`call_peer`].
+#[deprecated(since = "0.2.0", note = "renamed to `call_peer`")]
+pub fn ask<A: DeserializeOwned>(
+    node: &str,
+    message: &impl Serialize,
+    timeout: Duration,
+    cx: &Context,
+) -> Call<A> {
+    call_peer(node, message, timeout, cx)
 }
 
 /// Sends a request to another node, and retries until it is acknowledged.

@@ -28,7 +28,7 @@ impl Step for Primary {
         if **primary != *cx.id() {
             return forward(operation, primary, cx).await;
         }
-        operation.on(&mut self.0.borrow_mut())
+        operation.apply_to(&mut self.0.borrow_mut())
     }
 
     fn receive(&self, nothing: Nothing, _cx: &Context) -> Nothing {

@@ -17,7 +17,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use crate::hardened::registers::Registers;
-use crate::steps::node::{Operation, Step, ask, forward};
+use crate::steps::node::{Operation, Step, call_peer, forward};
 
 /// The interval between the primary's heartbeats.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
@@ -100,7 +100,7 @@ impl Successor {
     async fn call_all(&self, view: u64, message: &Message, cx: &Context) -> Result<Vec<Copy>> {
         let peers = cx.peers().iter();
         let calls: Vec<_> = peers
-            .map(|peer| ask::<Answer>(peer, message, REPLY_TIMEOUT, cx))
+            .map(|peer| call_peer::<Answer>(peer, message, REPLY_TIMEOUT, cx))
             .collect();
         let mut replies = Vec::new();
         for call in calls {
@@ -180,7 +180,7 @@ impl Step for Successor {
         let (outcome, replica) = {
             let mut replica = self.replica.borrow_mut();
             replica.version += 1;
-            (operation.on(&mut replica.registers), replica.clone())
+            (operation.apply_to(&mut replica.registers), replica.clone())
         };
         // A read must wait too, because only the other nodes can confirm that this node is still the primary.
         self.call_all(view, &Message::Copy(replica), cx).await?;
@@ -229,7 +229,7 @@ impl Step for Successor {
                 } else {
                     "backup"
                 };
-                json!({"role": role, "view": self.view.get(), "has": self.replica.borrow().registers.words()})
+                json!({"role": role, "view": self.view.get(), "has": self.replica.borrow().registers.labels()})
             });
             cx.sleep(HEARTBEAT_INTERVAL).await;
         }

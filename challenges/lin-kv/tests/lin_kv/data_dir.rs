@@ -18,7 +18,7 @@ fn corruption_never_loses_acknowledged_writes() {
     let writes = [1, 2].map(|key| json!({"type": "write", "key": key, "value": 10 * key}));
     dir.run_requests(&writes).expect("a new directory");
     let reads = [1, 2].map(|key| json!({"type": "read", "key": key}));
-    let replies = dir.assert_damage_loses_nothing(&reads);
+    let replies = dir.assert_no_silent_data_loss(&reads);
     assert_eq!([&replies[0]["value"], &replies[1]["value"]], [10, 20]);
 }
 
@@ -31,7 +31,7 @@ fn legacy_directory_opens_and_gains_corruption_detection() {
         dir.run_requests(&reads).expect("it opens")[0]["value"],
         "kept"
     );
-    assert_eq!(dir.assert_damage_loses_nothing(&reads)[0]["value"], "kept");
+    assert_eq!(dir.assert_no_silent_data_loss(&reads)[0]["value"], "kept");
 }
 
 #[test]

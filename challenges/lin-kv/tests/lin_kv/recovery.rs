@@ -11,7 +11,7 @@ use raft::{Disks, MemoryDisk};
 use crate::cluster::{answered_fraction, nodes, options};
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
+    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<LinKv> {
@@ -41,12 +41,12 @@ fn cluster_recovers_from_every_outage_in_time() {
 
 #[test]
 fn cluster_survives_rolling_disk_loss() {
-    assert_survives_loss_of_each_disk(node, load);
+    assert_survives_rolling_disk_loss(node, load);
 }
 
 #[test]
 fn cluster_survives_disk_loss_during_a_partition() {
-    assert_survives_loss_in_the_only_quorum(node, load);
+    assert_survives_disk_loss_during_partition(node, load);
 }
 
 /// A snapshot transfer takes dozens of round trips here, which is longer than the interval between the

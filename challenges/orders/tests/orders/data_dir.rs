@@ -30,7 +30,7 @@ fn read_requests() -> [Value; 2] {
 #[test]
 fn corrupt_legacy_directory_loses_no_orders() {
     let replies = DataDir::from_earlier_release(single_shard_node)
-        .assert_damage_loses_nothing(&read_requests());
+        .assert_no_silent_data_loss(&read_requests());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 9);
 }
@@ -40,7 +40,7 @@ fn corruption_loses_no_post_snapshot_writes() {
     let dir = DataDir::from_earlier_release(single_shard_node);
     let restock = json!({"type": "restock", "restock": "r2", "product": "p", "quantity": 5});
     dir.run_requests(&[restock]).expect("the node starts");
-    let replies = dir.assert_damage_loses_nothing(&read_requests());
+    let replies = dir.assert_no_silent_data_loss(&read_requests());
     assert_eq!(replies[0]["status"], "accepted");
     assert_eq!(replies[1]["stock"], 14);
 }

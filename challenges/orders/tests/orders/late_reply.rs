@@ -5,10 +5,10 @@ use orders::shop::Shard;
 use orders::{Options, Orders};
 use serde_json::{Value, json};
 
-use crate::support::driven::Driven;
+use crate::support::driven::ControlledNode;
 
 /// Returns the body of the next message for which `is_wanted` is true, and drops the messages before it.
-fn next_matching_message(node: &mut Driven, is_wanted: impl Fn(&Value) -> bool) -> Value {
+fn next_matching_message(node: &mut ControlledNode, is_wanted: impl Fn(&Value) -> bool) -> Value {
     node.run_for(ms(1));
     std::iter::from_fn(|| node.next_body())
         .find(is_wanted)
@@ -24,7 +24,7 @@ fn reply(request: &Value, answer: Value) -> Value {
 #[test]
 fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     let make_node = |cx: &_| Orders::bully(cx, &Options::default());
-    let mut n1 = Driven::start("n1", &["n0", "n1"], make_node).expect("the node starts");
+    let mut n1 = ControlledNode::start("n1", &["n0", "n1"], make_node).expect("the node starts");
     let version = json!({"epoch": 7, "commands": 1});
     let state = json!({"state": [version, Shard::new(0)]});
 

@@ -10,7 +10,7 @@ use raft::MemoryDisk;
 use crate::cluster::cluster_with_size;
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
+    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
@@ -35,10 +35,10 @@ fn cluster_recovers_from_every_outage_within_the_bounds() {
 
 #[test]
 fn cluster_survives_successive_disk_losses() {
-    assert_survives_loss_of_each_disk(node, load);
+    assert_survives_rolling_disk_loss(node, load);
 }
 
 #[test]
 fn disk_loss_in_the_only_quorum_is_safe() {
-    assert_survives_loss_in_the_only_quorum(node, load);
+    assert_survives_disk_loss_during_partition(node, load);
 }

@@ -7,10 +7,10 @@ use pn_counter::steps::changes::Changes;
 use pn_counter::{PnCounter, ROUND};
 use serde_json::{Value, json};
 
-use crate::driven::Driven;
+use crate::driven::ControlledNode;
 
 /// Sends a client's request and returns the body of the reply. Earlier messages are dropped.
-fn call(node: &mut Driven, mut request: Value) -> Value {
+fn call(node: &mut ControlledNode, mut request: Value) -> Value {
     request["msg_id"] = json!(1);
     node.send("c1", request);
     std::iter::from_fn(|| node.next_body())
@@ -18,16 +18,16 @@ fn call(node: &mut Driven, mut request: Value) -> Value {
         .expect("the node replies")
 }
 
-fn add(node: &mut Driven, delta: i64) -> Value {
+fn add(node: &mut ControlledNode, delta: i64) -> Value {
     call(node, json!({"type": "add", "delta": delta}))
 }
 
-fn read(node: &mut Driven) -> Value {
+fn read(node: &mut ControlledNode) -> Value {
     call(node, json!({"type": "read"}))
 }
 
 /// Runs two nodes for two seconds, and delivers their messages to each other.
-fn exchange_messages(a: &mut Driven, b: &mut Driven) {
+fn exchange_messages(a: &mut ControlledNode, b: &mut ControlledNode) {
     for _ in 0..20 {
         a.run_for(ms(100));
         b.run_for(ms(100));
@@ -44,7 +44,7 @@ fn exchange_messages(a: &mut Driven, b: &mut Driven) {
 fn overflow_fails_reads_but_keeps_all_adds() {
     let [mut n0, mut n1] = ["n0", "n1"].map(|id| {
         let make_node = |cx: &_| PnCounter::new(cx, Windows::every(ROUND));
-        Driven::start(id, &["n0", "n1"], make_node).expect("the node starts")
+        ControlledNode::start(id, &["n0", "n1"], make_node).expect("the node starts")
     });
     for _ in 0..3 {
         assert_eq!(add(&mut n0, i64::MAX)["type"], "add_ok");
@@ -68,7 +68,7 @@ fn overflow_fails_reads_but_keeps_all_adds() {
 #[test]
 fn changes_strategy_rejects_overflowing_add() {
     let make_node = |_: &_| StepNode(Changes::default());
-    let mut node = Driven::start("n0", &["n0"], make_node).expect("the node starts");
+    let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
     add(&mut node, i64::MAX);
     let error_reply = add(&mut node, 1);
     let text = error_reply["text"].as_str().expect("an error");

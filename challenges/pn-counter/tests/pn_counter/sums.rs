@@ -17,12 +17,18 @@ fn int_value(op: &Operation) -> i128 {
 }
 
 /// Returns the invocation and completion of each completed operation with function `f`.
-fn completed<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
+fn completed_ops<'a>(
+    run: &'a Run,
+    f: &'a str,
+) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
     let pairs = run.history().pairs().filter(move |(op, _)| op.f == f);
     pairs.filter_map(|(op, completion)| Some((op, completion?)))
 }
 
-fn succeeded<'a>(run: &'a Run, f: &'a str) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
+fn successful_ops<'a>(
+    run: &'a Run,
+    f: &'a str,
+) -> impl Iterator<Item = (&'a Operation, &'a Operation)> {
     completed_ops(run, f).filter(|(_, completion)| completion.kind == Kind::Ok)
 }
 

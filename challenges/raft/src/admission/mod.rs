@@ -160,7 +160,7 @@ impl<S: Participant> Admission<S> {
 
     /// Returns the reason why the server cannot participate. Returns `None` if the server has been admitted or is only
     /// waiting for an ordinary first election.
-    pub fn obstacle(&self) -> Option<&'static str> {
+    pub fn blocked_reason(&self) -> Option<&'static str> {
         match self.state.status {
             Status::New => self
                 .bootstrap
@@ -169,6 +169,12 @@ impl<S: Participant> Admission<S> {
             Status::Recovering => Some(NEEDS_REPORTS_MESSAGE),
             Status::Member { .. } => None,
         }
+    }
+
+    /// Deprecated name of [`Self::blocked_reason`].
+    #[deprecated(since = "0.2.0", note = "renamed to `blocked_reason`")]
+    pub fn obstacle(&self) -> Option<&'static str> {
+        self.blocked_reason()
     }
 
     /// Takes the pending diagnostic message, if the server has become blocked or has finished its recovery.
@@ -185,7 +191,7 @@ impl<S: Participant> Admission<S> {
         packet: S::Packet,
         note: Option<Note>,
     ) {
-        let previous_reason = self.obstacle();
+        let previous_reason = self.blocked_reason();
         self.handle_note(server, now, from, note);
         let purpose = S::purpose(&packet);
         match (&self.state.status, purpose) {
@@ -206,7 +212,7 @@ impl<S: Participant> Admission<S> {
         }
         self.tick(server, now);
         if let Some(reason) = self
-            .obstacle()
+            .blocked_reason()
             .filter(|reason| previous_reason != Some(reason))
         {
             self.log_message = Some(reason.to_owned());

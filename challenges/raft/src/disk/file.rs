@@ -10,7 +10,7 @@ use std::sync::Arc;
 use glomers::Context;
 
 use super::node_dir::{NodeDir, with_path};
-use super::{Disk, REPLACEMENT, Written};
+use super::{Disk, DiskWriteFuture, NODE_REPLACEMENT_HINT};
 
 /// The environment variable that Eddy, the test harness, sets to a directory that survives node restarts.
 const DATA_DIR_ENV_VAR: &str = "EDDY_DATA_DIR";
@@ -42,7 +42,7 @@ impl FileDisk {
             && let Some(other_file) = dir.any_file()?
         {
             let text = format!(
-                "{} is missing, although {} exists: refusing to start, since votes or entries may be missing. {REPLACEMENT}",
+                "{} is missing, although {} exists: refusing to start, since votes or entries may be missing. {NODE_REPLACEMENT_HINT}",
                 path.display(),
                 other_file.display()
             );
@@ -111,7 +111,7 @@ impl Disk for FileDisk {
         (&*self.file).write_all(bytes)
     }
 
-    fn sync(&mut self) -> Written<'_> {
+    fn sync(&mut self) -> DiskWriteFuture<'_> {
         let (dir, file) = (Arc::clone(&self.dir), Arc::clone(&self.file));
         Box::pin(run_blocking(move || {
             let length = file.metadata()?.len();
@@ -120,7 +120,7 @@ impl Disk for FileDisk {
         }))
     }
 
-    fn replace(&mut self, contents: Vec<u8>) -> Written<'_> {
+    fn replace(&mut self, contents: Vec<u8>) -> DiskWriteFuture<'_> {
         Box::pin(async move {
             let (dir, path) = (Arc::clone(&self.dir), self.path.clone());
             let reopened_file = run_blocking(move || {

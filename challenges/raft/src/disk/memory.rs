@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rand::{Rng, RngExt};
 
-use super::{Disk, Written};
+use super::{Disk, DiskWriteFuture};
 
 /// The disks of a cluster, by node. Clones share the same disks, so a node factory can give a restarted node its
 /// previous disk.
@@ -140,7 +140,7 @@ impl Disk for MemoryDisk {
         Ok(())
     }
 
-    fn sync(&mut self) -> Written<'_> {
+    fn sync(&mut self) -> DiskWriteFuture<'_> {
         Box::pin(async move {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();
@@ -150,7 +150,7 @@ impl Disk for MemoryDisk {
         })
     }
 
-    fn replace(&mut self, new_contents: Vec<u8>) -> Written<'_> {
+    fn replace(&mut self, new_contents: Vec<u8>) -> DiskWriteFuture<'_> {
         Box::pin(async move {
             self.fsync_delay().await;
             let mut contents = self.contents.borrow_mut();

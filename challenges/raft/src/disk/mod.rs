@@ -16,11 +16,19 @@ pub use file::{FileDisk, data_dir};
 pub use memory::{Disks, MemoryDisk};
 
 /// The advice at the end of every error message about damaged data.
-pub const REPLACEMENT: &str = "To replace this node, move its directory away and restart it while all other \
+pub const NODE_REPLACEMENT_HINT: &str = "To replace this node, move its directory away and restart it while all other \
     nodes run. It then recovers its data from them";
 
+/// Deprecated name of [`NODE_REPLACEMENT_HINT`].
+#[deprecated(since = "0.2.0", note = "renamed to `NODE_REPLACEMENT_HINT`")]
+pub const REPLACEMENT: &str = NODE_REPLACEMENT_HINT;
+
 /// A future that resolves when a disk write is durable.
-pub type Written<'a> = Pin<Box<dyn Future<Output = io::Result<()>> + 'a>>;
+pub type DiskWriteFuture<'a> = Pin<Box<dyn Future<Output = io::Result<()>> + 'a>>;
+
+/// Deprecated name of [`DiskWriteFuture`].
+#[deprecated(since = "0.2.0", note = "renamed to `DiskWriteFuture`")]
+pub type Written<'a> = DiskWriteFuture<'a>;
 
 /// A file whose contents survive a process restart.
 pub trait Disk: 'static {
@@ -45,8 +53,8 @@ pub trait Disk: 'static {
 
     /// Makes all appended bytes durable. After an error the contents of the disk are unknown and the
     /// disk must not be used again: a later sync may report success for pages that were lost.
-    fn sync(&mut self) -> Written<'_>;
+    fn sync(&mut self) -> DiskWriteFuture<'_>;
 
     /// Replaces the contents durably and atomically: a crash leaves the old or the new contents.
-    fn replace(&mut self, contents: Vec<u8>) -> Written<'_>;
+    fn replace(&mut self, contents: Vec<u8>) -> DiskWriteFuture<'_>;
 }

@@ -205,7 +205,7 @@ impl<M: StateMachine> Replica<M> {
     pub fn receive(&self, from: &str, message: Message<M>) {
         let state = &mut *self.state.borrow_mut();
         if state.failure.is_none() {
-            let (from, (packet, note)) = (NodeId::from(from), message.open());
+            let (from, (packet, note)) = (NodeId::from(from), message.into_packet_and_note());
             state
                 .admission
                 .receive(&mut state.raft, self.now(), &from, packet, note);
@@ -245,9 +245,9 @@ impl<M: StateMachine> Replica<M> {
             self.state.borrow_mut().apply(&output)?;
             cx.show(|| {
                 let describe = |entry: &LogCommand<M>| M::describe(&entry.command);
-                self.state.borrow().raft.shown(describe)
+                self.state.borrow().raft.display_state(describe)
             });
-            if wal.is_long() && (wal.must_compact() || !self.has_lagging_follower()) {
+            if wal.should_compact() && (wal.must_compact() || !self.has_lagging_follower()) {
                 let records = self.state.borrow_mut().compact()?;
                 self.await_write(cx, wal.rewrite(records)).await?;
             }
@@ -289,14 +289,18 @@ impl<M: StateMachine> Replica<M> {
         let mut write = pin!(write);
         let mut has_input = false;
         let outcome = loop {
-            let heartbeat_deadline = self.state.borrow().raft.prompt_deadline();
+            let heartbeat_deadline = self.state.borrow().raft.heartbeat_deadline_during_write();
             tokio::select! {
                 biased;
                 outcome = &mut write => break outcome,
                 () = self.input_arrived.notified() => has_input = true,
                 () = self.sleep_until(heartbeat_deadline.unwrap_or(MAX_SLEEP)) => {}
             }
-            let messages = self.state.borrow_mut().raft.prompt_messages(self.now());
+            let messages = self
+                .state
+                .borrow_mut()
+                .raft
+                .take_messages_during_write(self.now());
             send(cx, self.state.borrow().admission.filter(messages));
         };
         if has_input {
@@ -344,7 +348,7 @@ impl<M: StateMachine> State<M> {
 
     /// Adds an explanation to a timeout error if this server has not been admitted because its disk is empty.
     fn add_admission_context(&self, mut error: Error) -> Error {
-        if let Some(reason) = self.admission.obstacle() {
+        if let Some(reason) = self.admission.blocked_reason() {
             error.text = format!("{}: {reason}", error.text);
         }
         error

@@ -28,11 +28,11 @@ pub(super) struct DurableState {
 impl<C: Command> Raft<C> {
     /// Returns the messages that may be sent while the last output is being written. The driver
     /// calls this after each message that arrives during a write, and at
-    /// [`prompt_deadline`](Self::prompt_deadline).
-    pub fn prompt_messages(&mut self, now: Duration) -> Vec<(NodeId, Packet<C>)> {
+    /// [`heartbeat_deadline_during_write`](Self::heartbeat_deadline_during_write).
+    pub fn take_messages_during_write(&mut self, now: Duration) -> Vec<(NodeId, Packet<C>)> {
         self.advance_clock(now);
         if self
-            .prompt_deadline()
+            .heartbeat_deadline_during_write()
             .is_some_and(|due_at| due_at <= self.now)
         {
             self.send_heartbeats();
@@ -41,14 +41,26 @@ impl<C: Command> Raft<C> {
         std::mem::take(&mut self.during_write_outbox)
     }
 
+    /// Deprecated name of [`Self::take_messages_during_write`].
+    #[deprecated(since = "0.2.0", note = "renamed to `take_messages_during_write`")]
+    pub fn prompt_messages(&mut self, now: Duration) -> Vec<(NodeId, Packet<C>)> {
+        self.take_messages_during_write(now)
+    }
+
     /// Returns the time at which a heartbeat is due during a write; `None` if there is none to send.
-    pub fn prompt_deadline(&self) -> Option<Duration> {
+    pub fn heartbeat_deadline_during_write(&self) -> Option<Duration> {
         let Role::Leader(leader) = &self.role else {
             return None;
         };
         let last_sent_at = leader.last_heartbeat_at.max(self.last_output_at);
         let due_at = last_sent_at + self.config.heartbeat_interval;
         (self.is_term_durable() && due_at < self.write_deadline()).then_some(due_at)
+    }
+
+    /// Deprecated name of [`Self::heartbeat_deadline_during_write`].
+    #[deprecated(since = "0.2.0", note = "renamed to `heartbeat_deadline_during_write`")]
+    pub fn prompt_deadline(&self) -> Option<Duration> {
+        self.heartbeat_deadline_during_write()
     }
 
     /// Records that the previous output is durable, and that the current state is about to be written.

@@ -150,7 +150,7 @@ impl<C: Command> Raft<C> {
     /// Returns the time since the leader last heard from a voter or the learner. A new leader allows a grace
     /// period for the first reply. Returns `None` if this server is not the leader or does not replicate to
     /// `id`.
-    pub fn silence_of(&self, id: &NodeId) -> Option<Duration> {
+    pub fn time_since_last_reply(&self, id: &NodeId) -> Option<Duration> {
         match &self.role {
             Role::Leader(leader) => {
                 let last_heard_at = leader.followers.get(id)?.last_heard_at;
@@ -158,6 +158,12 @@ impl<C: Command> Raft<C> {
             }
             _ => None,
         }
+    }
+
+    /// Deprecated name of [`Self::time_since_last_reply`].
+    #[deprecated(since = "0.2.0", note = "renamed to `time_since_last_reply`")]
+    pub fn silence_of(&self, id: &NodeId) -> Option<Duration> {
+        self.time_since_last_reply(id)
     }
 }
 

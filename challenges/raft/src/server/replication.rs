@@ -151,7 +151,8 @@ impl<C: Command> Raft<C> {
         round: u64,
     ) -> Index {
         let entries = if with_entries {
-            self.log().from(next_index, self.config.message_bytes_max)
+            self.log()
+                .entries_from(next_index, self.config.message_bytes_max)
         } else {
             Vec::new()
         };
@@ -279,7 +280,7 @@ impl<C: Command> Raft<C> {
         term: Option<Term>,
         index: Index,
     ) {
-        let last_of_conflicting_term = term.and_then(|term| self.log().last_of_term(term));
+        let last_of_conflicting_term = term.and_then(|term| self.log().last_index_of_term(term));
         let Role::Leader(leader) = &mut self.role else {
             return;
         };

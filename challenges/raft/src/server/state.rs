@@ -30,7 +30,7 @@ struct DisplayEntry {
 
 impl<C: Command> Raft<C> {
     /// Returns this server's state for visualization. `label_of` returns a short label for a command.
-    pub fn shown(&self, label_of: impl Fn(&C) -> String) -> ShownState {
+    pub fn display_state(&self, label_of: impl Fn(&C) -> String) -> ShownState {
         let entries = self.log().entries();
         let tail = &entries[entries.len().saturating_sub(MAX_DISPLAYED_ENTRIES)..];
         let entry_label = |entry: &Entry<C>| match (&entry.command, &entry.voters) {
@@ -50,6 +50,12 @@ impl<C: Command> Raft<C> {
             before: self.log().last_index() - tail.len() as Index,
             committed: self.commit_index,
         }
+    }
+
+    /// Deprecated name of [`Self::display_state`].
+    #[deprecated(since = "0.2.0", note = "renamed to `display_state`")]
+    pub fn shown(&self, label_of: impl Fn(&C) -> String) -> ShownState {
+        self.display_state(label_of)
     }
 
     pub(super) fn role_name(&self) -> &'static str {

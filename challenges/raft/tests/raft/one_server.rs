@@ -69,7 +69,7 @@ impl Server {
 
     /// Returns the messages that may be sent when the current write has been running for `elapsed`.
     fn messages_during_write(&mut self, elapsed: Duration) -> Vec<Rpc<Op>> {
-        let messages = self.raft.prompt_messages(self.now + elapsed);
+        let messages = self.raft.take_messages_during_write(self.now + elapsed);
         messages.into_iter().map(|(_, packet)| packet.rpc).collect()
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use glomers::prelude::*;
 use glomers::{Link, Seams, serve};
-use raft::{Disk, Disks, MemoryDisk, Message, Options, Replica, StateMachine, Written};
+use raft::{Disk, DiskWriteFuture, Disks, MemoryDisk, Message, Options, Replica, StateMachine};
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
@@ -34,7 +34,7 @@ impl Disk for FailingDisk {
         self.disk.append(bytes)
     }
 
-    fn sync(&mut self) -> Written<'_> {
+    fn sync(&mut self) -> DiskWriteFuture<'_> {
         match self.syncs_left.get().checked_sub(1) {
             Some(remaining) => {
                 self.syncs_left.set(remaining);
@@ -44,7 +44,7 @@ impl Disk for FailingDisk {
         }
     }
 
-    fn replace(&mut self, contents: Vec<u8>) -> Written<'_> {
+    fn replace(&mut self, contents: Vec<u8>) -> DiskWriteFuture<'_> {
         self.disk.replace(contents)
     }
 }

@@ -13,7 +13,7 @@ use raft::FileDisk;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::driven::Driven;
+use super::driven::ControlledNode;
 
 /// Enough virtual time for a single node to elect itself or to answer a request.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
@@ -67,7 +67,7 @@ impl DataDir {
     /// Returns the error text if the node refuses to start.
     pub fn run_requests(&self, requests: &[Value]) -> Result<Vec<Value>, String> {
         let (path, make_node) = (self.temp.path().to_owned(), self.make_node);
-        let mut node = Driven::start("n0", &["n0"], move |cx| {
+        let mut node = ControlledNode::start("n0", &["n0"], move |cx| {
             make_node(cx, FileDisk::for_node(cx, Some(path))?)
         })?;
         node.run_for(SETTLE_TIME);
@@ -84,7 +84,7 @@ impl DataDir {
     /// Applies each possible single corruption to the directory in turn. Asserts that the node either replies to
     /// `reads` as it does without corruption, or refuses to start. A refusal must name the directory and leave all
     /// files unchanged. Returns the replies from the uncorrupted directory.
-    pub fn assert_damage_loses_nothing(&self, reads: &[Value]) -> Vec<Value> {
+    pub fn assert_no_silent_data_loss(&self, reads: &[Value]) -> Vec<Value> {
         let intact_files = self.files();
         let expected = self.run_requests(reads).expect("the directory is intact");
         for (damage, files) in damaged_copies(&intact_files) {

@@ -21,7 +21,7 @@ type NodeFactory<N> = fn(&Context, MemoryDisk) -> N;
 
 /// Asserts that a cluster of three stays correct and recovers when each node, including the leader, loses its disk
 /// in turn.
-pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(
+pub fn assert_survives_rolling_disk_loss<N: IntoNode + 'static>(
     make_node: NodeFactory<N>,
     load: fn() -> Load,
 ) {
@@ -41,7 +41,7 @@ pub fn assert_survives_loss_of_each_disk<N: IntoNode + 'static>(
 
 /// Asserts that a cluster stays correct and recovers in this scenario: n0 and n1 make progress without n2, and then n1
 /// loses its disk and can reach only n2.
-pub fn assert_survives_loss_in_the_only_quorum<N: IntoNode + 'static>(
+pub fn assert_survives_disk_loss_during_partition<N: IntoNode + 'static>(
     make_node: NodeFactory<N>,
     load: fn() -> Load,
 ) {

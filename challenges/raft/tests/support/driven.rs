@@ -12,7 +12,7 @@ use tokio::task::LocalSet;
 
 /// A node with its own tokio runtime. The clock is paused between method calls and during writes to a real disk.
 /// Dropping the value kills the node.
-pub struct Driven {
+pub struct ControlledNode {
     id: String,
     input: UnboundedSender<Vec<u8>>,
     output: UnboundedReceiver<String>,
@@ -22,7 +22,7 @@ pub struct Driven {
     runtime: Runtime,
 }
 
-impl Driven {
+impl ControlledNode {
     /// Starts a node and initializes it.
     ///
     /// # Errors

@@ -28,9 +28,13 @@ pub enum Request {
 }
 
 /// A node that stores the lists itself and replicates them with Raft.
-pub struct OnLog(Replica<Lists>);
+pub struct RaftNode(Replica<Lists>);
 
-impl OnLog {
+/// Deprecated name of [`RaftNode`].
+#[deprecated(since = "0.2.0", note = "renamed to `RaftNode`")]
+pub type OnLog = RaftNode;
+
+impl RaftNode {
     /// Creates the node from the contents of its disk.
     ///
     /// # Errors
@@ -41,7 +45,7 @@ impl OnLog {
     }
 }
 
-impl Node for OnLog {
+impl Node for RaftNode {
     type Request = Request;
     type Reply = Option<Reply>;
 

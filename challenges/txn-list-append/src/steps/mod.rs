@@ -9,5 +9,6 @@ pub use crate::hardened as replicated;
 
 #[doc(hidden)]
 pub mod root {
+    #[expect(deprecated, reason = "a released name")]
     pub use crate::OnRoot;
 }

@@ -19,7 +19,7 @@ fn corruption_never_loses_appends_in_a_legacy_directory() {
     let append = json!({"type": "txn", "txn": [["append", 1, 20]]});
     dir.run_requests(&[append]).expect("the node starts");
     let read = json!({"type": "txn", "txn": [["r", 1, null]]});
-    let replies = dir.assert_damage_loses_nothing(&[read]);
+    let replies = dir.assert_no_silent_data_loss(&[read]);
     assert_eq!(replies[0]["txn"], json!([["r", 1, [10, 20]]]));
 }
 

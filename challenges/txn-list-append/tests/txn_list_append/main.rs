@@ -28,7 +28,7 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, for_seeds, ms
 use eddy_bench::workload;
 use glomers::Context;
 use raft::{Disks, Options};
-use txn_list_append::{OnLog, OnRoot, REQUEST_TIMEOUT};
+use txn_list_append::{Database, REQUEST_TIMEOUT, RaftNode};
 
 /// Time without faults at the end of a run.
 const FAULT_FREE_TAIL: Duration = secs(6);
@@ -39,16 +39,16 @@ const MAX_RECOVERY_TIME: Duration = secs(2);
 /// Duration of a run.
 const TIME_LIMIT: Duration = secs(20);
 
-fn raft_nodes(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<OnLog> + Clone + use<> {
+fn raft_nodes(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<RaftNode> + Clone + use<> {
     let disks = disks.clone();
     move |cx: &Context| {
         let disk = disks.open(cx.id(), &mut cx.rng());
-        OnLog::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+        RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
     }
 }
 
-fn root_pointer_node(_: &Context) -> OnRoot {
-    OnRoot::default()
+fn root_pointer_node(_: &Context) -> Database {
+    Database::default()
 }
 
 /// Returns a load equivalent to `--rate 100`. The checker uses its default model, strict serializability.

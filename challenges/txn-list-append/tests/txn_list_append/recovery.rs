@@ -4,15 +4,15 @@ use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload;
 use glomers::{Context, Result};
 use raft::{Disks, MemoryDisk, Options};
-use txn_list_append::{OnLog, REQUEST_TIMEOUT};
+use txn_list_append::{REQUEST_TIMEOUT, RaftNode};
 
 use crate::outages::{Bounds, assert_recovers};
 use crate::support::disk_loss::{
-    assert_survives_loss_in_the_only_quorum, assert_survives_loss_of_each_disk,
+    assert_survives_disk_loss_during_partition, assert_survives_rolling_disk_loss,
 };
 
-fn node(cx: &Context, disk: MemoryDisk) -> Result<OnLog> {
-    OnLog::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
+fn node(cx: &Context, disk: MemoryDisk) -> Result<RaftNode> {
+    RaftNode::new(cx, disk, Options::with_request_timeout(REQUEST_TIMEOUT))
 }
 
 fn load() -> Load {
@@ -38,10 +38,10 @@ fn cluster_recovers_from_every_outage_in_time() {
 
 #[test]
 fn cluster_survives_rolling_disk_loss() {
-    assert_survives_loss_of_each_disk(node, load);
+    assert_survives_rolling_disk_loss(node, load);
 }
 
 #[test]
 fn cluster_survives_disk_loss_during_a_partition() {
-    assert_survives_loss_in_the_only_quorum(node, load);
+    assert_survives_disk_loss_during_partition(node, load);
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use glomers::{Context, Link, Seams, serve};
 use raft::{Disks, Options};
 use tokio::task::LocalSet;
-use txn_list_append::OnLog;
+use txn_list_append::RaftNode;
 
 /// Sends transactions to a single node, one after the other, and returns its replies.
 fn send_transactions(txns: &[&str]) -> Vec<String> {
@@ -16,7 +16,7 @@ fn send_transactions(txns: &[&str]) -> Vec<String> {
         let make_node = |cx: &Context| {
             let disk = Disks::default().open(cx.id(), &mut cx.rng());
             let options = Options::with_request_timeout(Duration::from_secs(4));
-            OnLog::new(cx, disk, options)
+            RaftNode::new(cx, disk, options)
         };
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
         let init = r#""type":"init","node_id":"n1","node_ids":["n1"]"#.to_owned();

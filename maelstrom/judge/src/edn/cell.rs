@@ -68,7 +68,7 @@ impl Cell {
     }
 
     /// Returns whether the value is `nil` or absent.
-    pub fn is_nothing(self) -> bool {
+    pub fn is_nil_or_absent(self) -> bool {
         self == Cell::NIL || self.is_absent()
     }
 
@@ -92,7 +92,7 @@ pub(crate) struct Cells {
 
 impl Cells {
     /// Interns a string and returns its ID. The ID of the empty string is 0.
-    pub fn text(&mut self, text: &str) -> u32 {
+    pub fn intern_text(&mut self, text: &str) -> u32 {
         if self.texts.is_empty() {
             self.texts.push("".into());
             self.text_ids.insert("".into(), 0);
@@ -107,7 +107,7 @@ impl Cells {
     }
 
     /// Returns whether any value is stored as a full `Value` instead of in compact form.
-    pub fn has_others(&self) -> bool {
+    pub fn has_full_values(&self) -> bool {
         !self.others.is_empty()
     }
 
@@ -121,18 +121,18 @@ impl Cells {
     }
 
     pub fn str(&mut self, text: &str) -> Cell {
-        Cell::new(STR, self.text(text).into())
+        Cell::new(STR, self.intern_text(text).into())
     }
 
     pub fn keyword(&mut self, name: &str) -> Cell {
-        Cell::new(KEYWORD, self.text(name).into())
+        Cell::new(KEYWORD, self.intern_text(name).into())
     }
 
     /// Stores a list or vector.
-    pub fn sequence(&mut self, items: &[Cell], is_vector: bool) -> Cell {
+    pub fn store_sequence(&mut self, items: &[Cell], is_vector: bool) -> Cell {
         if items.len() >> LENGTH_BITS > 0 {
             let items = items.iter().map(|item| self.value(*item)).collect();
-            return self.other(Value::Vector(items));
+            return self.store_full_value(Value::Vector(items));
         }
         let start = self.elements.len();
         self.elements.extend_from_slice(items);
@@ -141,7 +141,7 @@ impl Cells {
     }
 
     /// Stores a value as a full `Value`, without compacting it.
-    pub fn other(&mut self, value: Value) -> Cell {
+    pub fn store_full_value(&mut self, value: Value) -> Cell {
         let next_id = self.others.len() as u32;
         let id = *self.other_ids.entry(value).or_insert_with_key(|value| {
             self.others.push(value.clone());
@@ -151,21 +151,21 @@ impl Cells {
     }
 
     /// Stores a value in its most compact form, and returns its cell.
-    pub fn cell(&mut self, value: &Value) -> Cell {
+    pub fn store_value(&mut self, value: &Value) -> Cell {
         match value {
             Value::Nil => Cell::NIL,
             Value::Bool(true) => Cell::TRUE,
             Value::Bool(false) => Cell::FALSE,
             Value::Str(text) => self.str(text),
             Value::Keyword(text) => self.keyword(text),
-            Value::Symbol(text) => Cell::new(SYMBOL, self.text(text).into()),
+            Value::Symbol(text) => Cell::new(SYMBOL, self.intern_text(text).into()),
             Value::List(items) | Value::Vector(items) => {
-                let items: Vec<Cell> = items.iter().map(|item| self.cell(item)).collect();
-                self.sequence(&items, matches!(value, Value::Vector(_)))
+                let items: Vec<Cell> = items.iter().map(|item| self.store_value(item)).collect();
+                self.store_sequence(&items, matches!(value, Value::Vector(_)))
             }
             _ => match value.as_int().and_then(Cell::int) {
                 Some(cell) => cell,
-                None => self.other(value.clone()),
+                None => self.store_full_value(value.clone()),
             },
         }
     }
@@ -197,7 +197,7 @@ impl Cells {
             VECTOR => Value::Vector(items().collect()),
             LIST => Value::List(items().collect()),
             OTHER => self.others[cell.payload()].clone(),
-            _ if cell.is_nothing() => Value::Nil,
+            _ if cell.is_nil_or_absent() => Value::Nil,
             _ => Value::Bool(cell == Cell::TRUE),
         }
     }
@@ -213,7 +213,7 @@ impl Cells {
     }
 
     /// Returns a list or vector without its first element, as a vector.
-    pub fn rest(&self, cell: Cell) -> Cell {
+    pub fn without_first_element(&self, cell: Cell) -> Cell {
         let without_first = (cell.payload() + (1 << LENGTH_BITS)) as u64 - 1;
         Cell::new(VECTOR, without_first)
     }
@@ -227,19 +227,19 @@ impl Cells {
     pub fn as_integer(&self, cell: Cell) -> Option<i64> {
         let text = self.as_name(cell).map(str::trim);
         let text = || text?.trim_start_matches(':').parse().ok();
-        match self.as_other(cell) {
+        match self.as_full_value(cell) {
             Some(Value::Float(Float(x))) if x.fract() == 0.0 => Some(*x as i64),
             _ => cell.as_int().or_else(text),
         }
     }
 
     /// Returns the value if it is stored as a full `Value`.
-    pub fn as_other(&self, cell: Cell) -> Option<&Value> {
+    pub fn as_full_value(&self, cell: Cell) -> Option<&Value> {
         (cell.tag() == OTHER).then(|| &self.others[cell.payload()])
     }
 
     /// Returns the interned string with the ID `text`.
-    pub fn interned(&self, text: u32) -> &Arc<str> {
+    pub fn interned_text(&self, text: u32) -> &Arc<str> {
         &self.texts[text as usize]
     }
 
@@ -259,17 +259,21 @@ impl Cells {
     pub fn append(&mut self, source: &Cells) -> CellMapping {
         let mapping = CellMapping {
             element_offset: self.elements.len(),
-            texts: source.texts.iter().map(|text| self.text(text)).collect(),
+            texts: source
+                .texts
+                .iter()
+                .map(|text| self.intern_text(text))
+                .collect(),
             others: source
                 .others
                 .iter()
-                .map(|value| self.other(value.clone()).payload() as u32)
+                .map(|value| self.store_full_value(value.clone()).payload() as u32)
                 .collect(),
         };
         self.elements.reserve_exact(source.elements.len());
         let elements = source.elements.iter();
         self.elements
-            .extend(elements.map(|cell| mapping.cell(*cell)));
+            .extend(elements.map(|cell| mapping.remap_cell(*cell)));
         mapping
     }
 
@@ -296,12 +300,12 @@ pub(crate) struct CellMapping {
 
 impl CellMapping {
     /// Translates the ID of an interned string.
-    pub fn text(&self, text: u32) -> u32 {
+    pub fn remap_text_id(&self, text: u32) -> u32 {
         self.texts.get(text as usize).copied().unwrap_or(0)
     }
 
     /// Translates a cell.
-    pub fn cell(&self, cell: Cell) -> Cell {
+    pub fn remap_cell(&self, cell: Cell) -> Cell {
         let payload = match cell.tag() {
             STR | KEYWORD | SYMBOL => self.texts[cell.payload()].into(),
             VECTOR | LIST => (cell.payload() + (self.element_offset << LENGTH_BITS)) as u64,

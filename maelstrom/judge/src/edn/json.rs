@@ -29,7 +29,7 @@ pub fn parse_json(text: &str) -> Result<Json, serde_json::Error> {
         return Ok(json);
     }
     let mut cells = Cells::default();
-    let parsed = Reader::exact(text, Notation::Json).value(&mut cells);
+    let parsed = Reader::new_strict(text, Notation::Json).read_value(&mut cells);
     Ok(parsed.map_or(json, |cell| cells.value(cell).to_json()))
 }
 

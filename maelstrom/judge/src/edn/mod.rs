@@ -32,8 +32,8 @@ pub(crate) use json::write_json_text;
 pub use json::{is_json_integer, json_text, parse_json};
 pub use map::Map;
 pub use read::{MAX_DEPTH, ParseError, parse, parse_all};
-pub(crate) use read::{Notation, Place, Reader};
-pub(crate) use words::{look_up, plain};
+pub(crate) use read::{Notation, Reader, TextPosition};
+pub(crate) use words::{look_up, normalize_name};
 pub use write::InOrder;
 
 /// An EDN value. Values have a total order, so any value can be a map key. Clones share their
@@ -226,7 +226,7 @@ impl Value {
 
     /// Looks up each of the space-separated `names` in a map, ignoring case, and returns the values found in the map's
     /// order.
-    pub(crate) fn fields<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
+    pub(crate) fn field_values<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         let is_wanted = |name: &str| {
             names
                 .split(' ')

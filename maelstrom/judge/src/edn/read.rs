@@ -34,8 +34,8 @@ impl std::error::Error for ParseError {}
 
 /// Parses text that contains exactly one value.
 pub fn parse(text: &str) -> Result<Value, ParseError> {
-    let (mut reader, mut cells) = (Reader::exact(text, Notation::Edn), Cells::default());
-    let value = reader.value(&mut cells)?;
+    let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
+    let value = reader.read_value(&mut cells)?;
     match reader.next_token()? {
         None => Ok(cells.value(value)),
         Some(_) => {
@@ -47,10 +47,10 @@ pub fn parse(text: &str) -> Result<Value, ParseError> {
 
 /// Parses text that contains any number of values.
 pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
-    let (mut reader, mut cells) = (Reader::exact(text, Notation::Edn), Cells::default());
+    let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
     let mut values = Vec::new();
     while reader.next_token()?.is_some() {
-        let value = reader.value(&mut cells)?;
+        let value = reader.read_value(&mut cells)?;
         values.push(cells.value(value));
     }
     Ok(values)
@@ -65,9 +65,9 @@ pub(crate) enum Notation {
 
 /// A position in the input.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Place {
+pub(crate) struct TextPosition {
     /// The offset in bytes.
-    pub at: usize,
+    pub byte_offset: usize,
     /// The line number, starting at 1.
     pub line: u32,
 }
@@ -75,7 +75,7 @@ pub(crate) struct Place {
 /// A parser for a sequence of values.
 pub(crate) struct Reader<'t> {
     text: &'t str,
-    pub place: Place,
+    pub position: TextPosition,
     pub notation: Notation,
     /// Whether to accept `NIL`, `None`, `True` and similar spellings as constants instead of symbols, and to read
     /// JSON's `1.0` as the integer 1. Some data tools export an integer column as floats if the column has missing
@@ -88,10 +88,10 @@ pub(crate) struct Reader<'t> {
 
 impl<'t> Reader<'t> {
     /// Creates a lenient reader, for files written by people or by other programs.
-    pub fn new(text: &'t str, notation: Notation, place: Place) -> Reader<'t> {
+    pub fn new(text: &'t str, notation: Notation, place: TextPosition) -> Reader<'t> {
         Reader {
             text,
-            place,
+            position: place,
             notation,
             is_lenient: true,
             depth: 0,
@@ -100,21 +100,28 @@ impl<'t> Reader<'t> {
     }
 
     /// Creates a strict reader, which does not reinterpret any value.
-    pub fn exact(text: &'t str, notation: Notation) -> Reader<'t> {
+    pub fn new_strict(text: &'t str, notation: Notation) -> Reader<'t> {
         Reader {
             is_lenient: false,
-            ..Reader::new(text, notation, Place { at: 0, line: 1 })
+            ..Reader::new(
+                text,
+                notation,
+                TextPosition {
+                    byte_offset: 0,
+                    line: 1,
+                },
+            )
         }
     }
 
     /// Returns the unread input.
     pub fn rest(&self) -> &'t str {
-        &self.text[self.place.at..]
+        &self.text[self.position.byte_offset..]
     }
 
     pub fn error(&self, message: impl Into<String>) -> ParseError {
         ParseError {
-            offset: self.place.at,
+            offset: self.position.byte_offset,
             message: message.into(),
         }
     }
@@ -132,26 +139,26 @@ impl<'t> Reader<'t> {
         let text = error.to_string();
         let reason = text.split(" at line ").next().unwrap_or_default();
         ParseError {
-            offset: self.place.at + error_offset.saturating_sub(1),
+            offset: self.position.byte_offset + error_offset.saturating_sub(1),
             message: format!("this is not JSON: {reason}"),
         }
     }
 
     pub fn peek(&self) -> Option<u8> {
-        self.text.as_bytes().get(self.place.at).copied()
+        self.text.as_bytes().get(self.position.byte_offset).copied()
     }
 
     /// Consumes `text` if the input continues with it, and returns whether it was consumed. `text` must not contain
     /// line breaks.
-    pub fn skip(&mut self, text: &[u8]) -> bool {
-        let is_match = self.text.as_bytes()[self.place.at..].starts_with(text);
-        self.place.at += if is_match { text.len() } else { 0 };
+    pub fn skip_prefix(&mut self, text: &[u8]) -> bool {
+        let is_match = self.text.as_bytes()[self.position.byte_offset..].starts_with(text);
+        self.position.byte_offset += if is_match { text.len() } else { 0 };
         is_match
     }
 
     fn bump(&mut self) -> Option<char> {
         let c = self.rest().chars().next()?;
-        self.place.at += c.len_utf8();
+        self.position.byte_offset += c.len_utf8();
         Some(c)
     }
 
@@ -161,7 +168,7 @@ impl<'t> Reader<'t> {
     pub fn next_token(&mut self) -> Result<Option<u8>, ParseError> {
         for _ in 0..3 {
             match self.peek() {
-                Some(b',' | b' ') => self.place.at += 1,
+                Some(b',' | b' ') => self.position.byte_offset += 1,
                 Some(byte @ (b'$'..=b':' | b'<'..=b'~' | b'"')) => return Ok(Some(byte)),
                 _ => break,
             }
@@ -173,29 +180,29 @@ impl<'t> Reader<'t> {
         while let Some(byte) = self.peek() {
             let rest = self.rest();
             match byte {
-                b'\n' => self.place.line += 1,
+                b'\n' => self.position.line += 1,
                 // Some programs end lines with a lone carriage return.
-                b'\r' => self.place.line += u32::from(!rest.starts_with("\r\n")),
+                b'\r' => self.position.line += u32::from(!rest.starts_with("\r\n")),
                 b';' if self.notation == Notation::Edn => {
                     self.skip_line();
                     continue;
                 }
                 b'#' if rest.starts_with("#_") && self.notation == Notation::Edn => {
-                    self.place.at += 2;
+                    self.position.byte_offset += 2;
                     self.increase_depth()?;
-                    self.value(&mut Cells::default())?;
+                    self.read_value(&mut Cells::default())?;
                     self.depth -= 1;
                     continue;
                 }
                 _ => match rest.chars().next() {
                     Some(c) if c.is_whitespace() || matches!(c, ',' | '\u{feff}') => {
-                        self.place.at += c.len_utf8();
+                        self.position.byte_offset += c.len_utf8();
                         continue;
                     }
                     _ => return Ok(Some(byte)),
                 },
             }
-            self.place.at += 1;
+            self.position.byte_offset += 1;
         }
         Ok(None)
     }
@@ -203,20 +210,21 @@ impl<'t> Reader<'t> {
     /// Skips to the end of the line.
     pub fn skip_line(&mut self) {
         let rest = self.rest();
-        self.place.at += rest.find(['\n', '\r']).unwrap_or(rest.len());
+        self.position.byte_offset += rest.find(['\n', '\r']).unwrap_or(rest.len());
     }
 
     /// Reads a value.
     #[inline(always)]
-    pub fn value(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
+    pub fn read_value(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
         let Some(byte) = self.next_token()? else {
             return Err(self.error("expected a value, found the end"));
         };
-        let Some((cell, length)) = parse_small_integer(&self.text.as_bytes()[self.place.at..])
+        let Some((cell, length)) =
+            parse_small_integer(&self.text.as_bytes()[self.position.byte_offset..])
         else {
             return self.read_non_integer(byte, cells);
         };
-        self.place.at += length;
+        self.position.byte_offset += length;
         Ok(cell)
     }
 
@@ -235,8 +243,8 @@ impl<'t> Reader<'t> {
             (b'[', _) | (b'(', Notation::Edn) => self.read_list(cells, byte == b'['),
             (b'{', _) => self.read_map(cells),
             (b':', Notation::Edn) => {
-                self.place.at += 1;
-                Ok(cells.keyword(self.token()))
+                self.position.byte_offset += 1;
+                Ok(cells.keyword(self.read_token()))
             }
             (b'\\', Notation::Edn) => self.read_character(cells),
             (b'#', Notation::Edn) => self.read_hash_form(cells),
@@ -252,7 +260,7 @@ impl<'t> Reader<'t> {
     /// Reads values up to the closing bracket, and pushes them onto the stack `self.elements`. Returns the stack index
     /// of the first value.
     fn read_elements(&mut self, close: u8, cells: &mut Cells) -> Result<usize, ParseError> {
-        self.place.at += 1;
+        self.position.byte_offset += 1;
         let start = self.elements.len();
         loop {
             match self.next_token()? {
@@ -263,24 +271,24 @@ impl<'t> Reader<'t> {
                 Some(byte) if byte == close => break,
                 Some(_) => {}
             }
-            let value = self.value(cells)?;
+            let value = self.read_value(cells)?;
             self.elements.push(value);
             let is_key = close == b'}' && (self.elements.len() - start) % 2 == 1;
             if is_key && self.notation == Notation::Json {
-                self.colon()?;
+                self.read_key_separator()?;
             }
         }
-        self.place.at += 1;
+        self.position.byte_offset += 1;
         Ok(start)
     }
 
     /// Consumes the separator between a key and its value, which is a colon in JSON. EDN has no separator.
-    pub fn colon(&mut self) -> Result<(), ParseError> {
+    pub fn read_key_separator(&mut self) -> Result<(), ParseError> {
         if self.notation == Notation::Json {
             if self.next_token()? != Some(b':') {
                 return Err(self.error("this is not JSON: expected `:`"));
             }
-            self.place.at += 1;
+            self.position.byte_offset += 1;
         }
         match self.next_token()? {
             Some(b'}') => Err(self.error("a map needs a value for every key")),
@@ -290,7 +298,7 @@ impl<'t> Reader<'t> {
 
     fn read_list(&mut self, cells: &mut Cells, is_vector: bool) -> Result<Cell, ParseError> {
         let start = self.read_elements(if is_vector { b']' } else { b')' }, cells)?;
-        let list = cells.sequence(&self.elements[start..], is_vector);
+        let list = cells.store_sequence(&self.elements[start..], is_vector);
         self.elements.truncate(start);
         Ok(list)
     }
@@ -312,18 +320,18 @@ impl<'t> Reader<'t> {
         }
         let mut values = values.into_iter();
         let entries = std::iter::from_fn(|| values.next().zip(values.next()));
-        Ok(cells.other(Value::Map(entries.collect::<Map>())))
+        Ok(cells.store_full_value(Value::Map(entries.collect::<Map>())))
     }
 
     fn read_string(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
-        let start = self.place;
-        self.place.at += 1;
+        let start = self.position;
+        self.position.byte_offset += 1;
         let rest = self.rest();
         let is_special = |byte: u8| matches!(byte, b'"' | b'\\' | 0..=0x1f);
         if let Some(end) = rest.bytes().position(is_special)
             && rest.as_bytes()[end] == b'"'
         {
-            self.place.at += end + 1;
+            self.position.byte_offset += end + 1;
             return Ok(cells.str(&rest[..end]));
         }
         let mut text = String::new();
@@ -332,11 +340,11 @@ impl<'t> Reader<'t> {
                 Some('"') => return Ok(cells.str(&text)),
                 Some('\\') => text.push(self.read_escape()?),
                 Some(c) if c >= ' ' || self.notation == Notation::Edn => {
-                    self.place.line += u32::from(c == '\n');
+                    self.position.line += u32::from(c == '\n');
                     text.push(c);
                 }
                 _ => {
-                    self.place = start;
+                    self.position = start;
                     return Err(self.malformed_value_error("unterminated string"));
                 }
             }
@@ -356,7 +364,7 @@ impl<'t> Reader<'t> {
                     (0xd800..0xdc00).contains(&first) && self.rest().starts_with("\\u");
                 let mut code = first;
                 if is_surrogate_pair {
-                    self.place.at += 2;
+                    self.position.byte_offset += 2;
                     let second = self.read_four_hex_digits()?.wrapping_sub(0xdc00) % 0x400;
                     code = 0x10000 + ((first - 0xd800) << 10) + second;
                 }
@@ -372,17 +380,17 @@ impl<'t> Reader<'t> {
         let digits = self.rest().get(..4);
         let code = digits.and_then(|digits| u32::from_str_radix(digits, 16).ok());
         let code = code.ok_or_else(|| self.error("\\u needs four hexadecimal digits"))?;
-        self.place.at += 4;
+        self.position.byte_offset += 4;
         Ok(code)
     }
 
     fn read_character(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
-        self.place.at += 1;
+        self.position.byte_offset += 1;
         let start = self.rest();
         let Some(first) = self.bump() else {
             return Err(self.error("unterminated character"));
         };
-        let name = &start[..first.len_utf8() + self.token().len()];
+        let name = &start[..first.len_utf8() + self.read_token().len()];
         let code = name.strip_prefix('u').filter(|digits| digits.len() == 4);
         let code = code.and_then(|digits| u32::from_str_radix(digits, 16).ok());
         if let Some(c) = code.and_then(char::from_u32) {
@@ -401,19 +409,19 @@ impl<'t> Reader<'t> {
 
     /// Reads a form that starts with `#`: a set, a tagged value, or a special float such as `##Inf`.
     fn read_hash_form(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
-        self.place.at += 1;
+        self.position.byte_offset += 1;
         if self.peek() == Some(b'{') {
             let values = self.read_braced_values(cells)?;
-            return Ok(cells.other(Value::set(values)));
+            return Ok(cells.store_full_value(Value::set(values)));
         }
-        let tag = self.token();
+        let tag = self.read_token();
         let value = match tag {
             "" => return Err(self.error("expected a tag after '#'")),
             "#Inf" => Value::from(f64::INFINITY),
             "#-Inf" => Value::from(f64::NEG_INFINITY),
             "#NaN" => Value::from(f64::NAN),
             _ => {
-                let value = self.value(cells)?;
+                let value = self.read_value(cells)?;
                 let value = cells.value(value);
                 // Normalize timestamps, because one instant can be written in many ways.
                 let instant = value.as_str().filter(|_| tag == "inst");
@@ -422,11 +430,11 @@ impl<'t> Reader<'t> {
                 Value::Tagged(Box::new((tag.to_owned(), value)))
             }
         };
-        Ok(cells.other(value))
+        Ok(cells.store_full_value(value))
     }
 
     /// Consumes the input up to the next delimiter.
-    pub fn token(&mut self) -> &'t str {
+    pub fn read_token(&mut self) -> &'t str {
         let rest = self.rest();
         let is_delimiter = |c: char| match c {
             ',' | '(' | ')' | '[' | ']' | '{' | '}' | '"' | ';' => true,
@@ -438,13 +446,13 @@ impl<'t> Reader<'t> {
             + rest[letter_count..]
                 .find(is_delimiter)
                 .unwrap_or(rest.len() - letter_count);
-        self.place.at += end;
+        self.position.byte_offset += end;
         &rest[..end]
     }
 
     fn read_atom(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
-        let start = self.place;
-        let token = self.token();
+        let start = self.position;
+        let token = self.read_token();
         let is_json = self.notation == Notation::Json;
         let value = match token {
             "nil" => Some(Value::Nil),
@@ -463,15 +471,15 @@ impl<'t> Reader<'t> {
                     && x.fract() == 0.0
                     && x.abs() < MAX_EXACT_INTEGER =>
             {
-                Ok(cells.cell(&Value::from(x as i64)))
+                Ok(cells.store_value(&Value::from(x as i64)))
             }
-            Some(value) => Ok(cells.cell(&value)),
+            Some(value) => Ok(cells.store_value(&value)),
             None if matches!(token, "NaN" | "Infinity" | "-Infinity") => {
-                self.place = start;
+                self.position = start;
                 Err(self.error(format!("this is not JSON: it has no {token}; write null")))
             }
             None => {
-                self.place = start;
+                self.position = start;
                 Err(self.malformed_value_error(&format!("'{token}' is not a number")))
             }
         }

@@ -4,7 +4,7 @@ use super::Value;
 
 /// Normalizes a name to its lowercase letters and digits, so that `compare-and-set` and
 /// `compareAndSet` are equal.
-pub(crate) fn plain(word: &str) -> String {
+pub(crate) fn normalize_name(word: &str) -> String {
     let letters = word.chars().filter(|c| c.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()
 }
@@ -12,7 +12,7 @@ pub(crate) fn plain(word: &str) -> String {
 /// Looks up `word` in a table, ignoring case and punctuation. Each row holds a result and a space-separated list of its
 /// normalized spellings.
 pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
-    let normalized = plain(word);
+    let normalized = normalize_name(word);
     let row = table
         .iter()
         .find(|(_, words)| words.split(' ').any(|word| word == normalized));

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::check::Invariants;
 use super::{Replication, TermPlan};
-use crate::support::driven::Driven;
+use crate::support::driven::ControlledNode;
 
 /// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide
 /// counting bugs.
@@ -27,7 +27,7 @@ struct Message {
 
 pub struct Cluster {
     strategy: Strategy,
-    nodes: Vec<Driven>,
+    nodes: Vec<ControlledNode>,
     pub invariants: Invariants,
     /// The node that leads, or tries to lead, the current term: n0 or n1.
     candidate: usize,
@@ -41,7 +41,7 @@ pub struct Cluster {
 impl Cluster {
     pub fn new(strategy: Strategy) -> Self {
         let start = |id: &&str| {
-            let node = Driven::start(id, &NODES, move |cx| {
+            let node = ControlledNode::start(id, &NODES, move |cx| {
                 let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
                 // Use a short timeout, so that writes expire within their term. Otherwise the `raft` crate would
                 // propose them again to every new leader, and the logs would outgrow the tail that a node reports.

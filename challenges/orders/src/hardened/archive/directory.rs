@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raft::Written;
+use raft::DiskWriteFuture;
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
@@ -29,7 +29,7 @@ impl Directory {
 }
 
 impl Files for Directory {
-    fn create(&self, number: FileNumber, fill: Fill) -> Written<'_> {
+    fn create(&self, number: FileNumber, fill: Fill) -> DiskWriteFuture<'_> {
         let (dir, path) = (self.0.clone(), self.path(number));
         let write = move || {
             let mut file = BufWriter::new(File::create(&path)?);

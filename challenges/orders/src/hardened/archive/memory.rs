@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use raft::Written;
+use raft::DiskWriteFuture;
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
@@ -76,7 +76,7 @@ impl NodeFiles {
 }
 
 impl Files for NodeFiles {
-    fn create(&self, number: FileNumber, fill: Fill) -> Written<'_> {
+    fn create(&self, number: FileNumber, fill: Fill) -> DiskWriteFuture<'_> {
         Box::pin(async move {
             let mut bytes = Vec::new();
             fill(&mut bytes)?;

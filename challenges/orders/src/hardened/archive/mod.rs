@@ -25,7 +25,7 @@ use std::sync::Arc;
 #[cfg(unix)]
 pub use directory::Directory;
 pub use memory::MemoryFiles;
-use raft::Written;
+use raft::DiskWriteFuture;
 use segment::{Item, Segment};
 
 use crate::hardened::shop::{Record, ShardId};
@@ -56,7 +56,7 @@ pub trait ReadAt: Send + Sync {
 /// Durable storage for numbered files.
 pub trait Files: 'static {
     /// Writes a new file, which is durable once the future completes. A crash before then may leave a partial file.
-    fn create(&self, number: FileNumber, fill: Fill) -> Written<'_>;
+    fn create(&self, number: FileNumber, fill: Fill) -> DiskWriteFuture<'_>;
 
     /// Opens a file.
     fn open(&self, number: FileNumber) -> io::Result<Contents>;

@@ -13,7 +13,7 @@ fn record(number: u64) -> Record {
     serde_json::from_str(&text).expect("the JSON of a record")
 }
 
-fn block_on_write(write: Written) {
+fn block_on_write(write: DiskWriteFuture) {
     let runtime = tokio::runtime::Builder::new_current_thread().build();
     let write_result = runtime.expect("a runtime").block_on(write);
     write_result.expect("the file can be written");

@@ -148,7 +148,7 @@ impl Group {
     /// Handles a packet from another member. Heartbeats and replies wake a sleeping group only if they are from
     /// another term. A packet from the current term may simply have been in flight when the group fell asleep.
     pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
-        let (packet, note) = envelope.open();
+        let (packet, note) = envelope.into_packet_and_note();
         let has_new_information = match &packet.rpc {
             Rpc::AppendEntries { entries, .. } => !entries.is_empty(),
             Rpc::AppendEntriesReply { .. } | Rpc::PreVoteReply { .. } => false,
@@ -284,7 +284,8 @@ impl Group {
         if self.is_asleep {
             return Vec::new();
         }
-        self.admission.filter(self.raft.prompt_messages(now))
+        self.admission
+            .filter(self.raft.take_messages_during_write(now))
     }
 
     /// Evicts idle records, which must already be archived, and replaces the applied entries with a snapshot. Skips

@@ -243,7 +243,7 @@ impl Groups {
             self.send_packets(cx, messages);
             self.apply(work)?;
             cx.show(|| self.display_state());
-            if wal.is_long() || is_tick && self.has_many_idle_records() {
+            if wal.should_compact() || is_tick && self.has_many_idle_records() {
                 self.compact(cx, wal).await?;
             }
             tokio::select! {

@@ -92,7 +92,7 @@ impl Movement {
             return None;
         }
         if !raft.is_learner_caught_up() {
-            if raft.silence_of(new_node) >= Some(LEARNER_TIMEOUT) {
+            if raft.time_since_last_reply(new_node) >= Some(LEARNER_TIMEOUT) {
                 self.retry_times.insert(new_node.clone(), now + RETRY_AFTER);
                 raft.drop_learner();
             }
@@ -124,7 +124,7 @@ impl Movement {
     }
 
     fn is_silent(&self, raft: &Raft<Command>, voter: &NodeId) -> bool {
-        let silence = raft.silence_of(voter).unwrap_or_default();
+        let silence = raft.time_since_last_reply(voter).unwrap_or_default();
         raft.is_voter(voter) && self.replace_after.is_some_and(|limit| silence >= limit)
     }
 
@@ -134,7 +134,7 @@ impl Movement {
             .voters()
             .iter()
             .filter(|voter| self.is_silent(raft, voter));
-        let silence = |voter: &NodeId| raft.silence_of(voter).unwrap_or_default();
+        let silence = |voter: &NodeId| raft.time_since_last_reply(voter).unwrap_or_default();
         let voter = silent_voters.max_by_key(|voter| silence(voter))?;
         Some((voter.clone(), silence(voter)))
     }
@@ -153,7 +153,7 @@ fn remove_surplus_voter(raft: &mut Raft<Command>, target: &Ranking, size: usize)
     }
     let candidates = raft.voters().iter().filter(|voter| !target.contains(voter));
     let surplus = candidates
-        .max_by_key(|voter| raft.silence_of(voter))
+        .max_by_key(|voter| raft.time_since_last_reply(voter))
         .cloned()?;
     raft.remove_voter(&surplus).ok()?;
     Some(format!("removing surplus voter {surplus}"))

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use glomers::prelude::*;
-use raft::{Disk, Output as Work, Persistent, REPLACEMENT, Record, Wal};
+use raft::{Disk, NODE_REPLACEMENT_HINT, Output as Work, Persistent, Record, Wal};
 use serde::{Deserialize, Serialize};
 
 use super::Groups;
@@ -64,8 +64,11 @@ pub(super) fn recover(
         NodeRecord::Group(shard, record) => groups.entry(shard).or_default().replay(record),
     };
     let log_name = disk.name();
-    let to_error =
-        |e: io::Error| Error::crash(format!("the archive beside {log_name}: {e}. {REPLACEMENT}"));
+    let to_error = |e: io::Error| {
+        Error::crash(format!(
+            "the archive beside {log_name}: {e}. {NODE_REPLACEMENT_HINT}"
+        ))
+    };
     let log = Wal::scan(Box::new(disk), replay)?;
     let mismatch = match log.settings() {
         Some(stored_layout) => layout.describe_mismatch(&Layout::deserialize(stored_layout)?),
@@ -80,7 +83,7 @@ pub(super) fn recover(
     // empty log.
     if log.is_empty() && !files.numbers().map_err(to_error)?.is_empty() {
         return Err(Error::crash(format!(
-            "{log_name} is empty, although archive files exist: refusing to start, since orders may be missing. {REPLACEMENT}"
+            "{log_name} is empty, although archive files exist: refusing to start, since orders may be missing. {NODE_REPLACEMENT_HINT}"
         )));
     }
     let archive = Archive::open(Rc::new(files), &segments).map_err(to_error)?;

@@ -238,7 +238,7 @@ impl Cluster {
         let Some(raft) = &mut server.raft else {
             return 0;
         };
-        let messages = raft.prompt_messages(server.now);
+        let messages = raft.take_messages_during_write(server.now);
         let messages = match &server.admission {
             Some(admission) => admission.filter(messages),
             None => without_notes(messages),

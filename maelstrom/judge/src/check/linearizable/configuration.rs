@@ -96,7 +96,7 @@ impl Problem {
     fn place_reads(&self, mut config: Configuration, mut steps: Vec<Step>) -> Move {
         while config.layer < self.layer_count() {
             for read in self.pending(config.layer, false) {
-                if self.op(read).needs() == Some(config.state)
+                if self.op(read).required_value() == Some(config.state)
                     && config.reads.binary_search(&read).is_err()
                 {
                     insert_sorted(&mut config.reads, read);
@@ -119,7 +119,7 @@ impl Problem {
 
     /// Places one required call that changes the state.
     fn place_call(&self, config: &Configuration, call: u32, path: UnansweredPath) -> Move {
-        let state = self.op(call).sets().unwrap_or(path.state);
+        let state = self.op(call).written_value().unwrap_or(path.state);
         let mut to = Configuration {
             state,
             ..with_path_spent(config, &path)
@@ -172,7 +172,7 @@ impl Problem {
         let reads: Vec<u32> = reads
             .filter(|read| config.reads.binary_search(read).is_err())
             .collect();
-        let needs = |&call: &u32| self.op(call).needs();
+        let needs = |&call: &u32| self.op(call).required_value();
         let needed_states: BTreeSet<Symbol> =
             candidates.iter().chain(&reads).filter_map(needs).collect();
         let useful_classes = self.useful_classes(config, &candidates, needed_states.clone());
@@ -233,7 +233,7 @@ impl Problem {
                 let path = &reached_paths[next];
                 let op = self.optional[class as usize].op;
                 // A call without a precondition is useful only at the start of a path.
-                if next > 0 && op.needs().is_none() {
+                if next > 0 && op.required_value().is_none() {
                     continue;
                 }
                 let Some(state) = op.step(path.state) else {
@@ -321,7 +321,7 @@ impl Problem {
                 useful_classes.push((class, self.available(class, config.layer)));
                 unvisited.extend(
                     op(class)
-                        .needs()
+                        .required_value()
                         .filter(|state| target_states.insert(*state)),
                 );
             }
@@ -333,7 +333,7 @@ impl Problem {
     /// layer. Ties go to the move that spends the fewest unanswered calls, and then the fewest
     /// writes. Writes are worth saving because they apply in any state.
     fn sort_most_promising_last(&self, moves: &mut [Move]) {
-        let is_write = |class: u32| self.optional[class as usize].op.needs().is_none();
+        let is_write = |class: u32| self.optional[class as usize].op.required_value().is_none();
         moves.sort_by_key(|Move { to, steps }| {
             let write_steps = steps
                 .iter()

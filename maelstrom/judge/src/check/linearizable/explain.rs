@@ -95,7 +95,11 @@ pub(super) fn explain_overwritten(key: &KeyHistory<'_>, overwritten: Overwritten
         text,
         calls: window.calls,
         stuck,
-        states: key.calls[overwriter].op.sets().into_iter().collect(),
+        states: key.calls[overwriter]
+            .op
+            .written_value()
+            .into_iter()
+            .collect(),
     }
 }
 
@@ -109,13 +113,13 @@ fn headline(key: &KeyHistory<'_>, stuck: usize) -> String {
 
 /// Returns the value that the register must hold for a call to be legal.
 fn required_value<'k>(key: &'k KeyHistory<'_>, call: usize) -> &'k Value {
-    let needed = key.calls[call].op.needs();
+    let needed = key.calls[call].op.required_value();
     needed.map_or(&Value::Nil, |value| key.value(value))
 }
 
 fn describe_last_setter(key: &KeyHistory<'_>, setter: usize) -> String {
     let setter = &key.calls[setter];
-    let value = setter.op.sets().map(|value| key.value(value));
+    let value = setter.op.written_value().map(|value| key.value(value));
     let value = value.unwrap_or(&Value::Nil);
     format!(
         "The last operation that set the value to {value} was {}.",
@@ -152,10 +156,13 @@ fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
     let describe = |call: usize| key.describe(key.calls[call].op);
     match *reason {
         Reason::NeverSet(call) => {
-            let (value, returned) = (key.calls[call].op.needs(), key.calls[call].returned);
+            let (value, returned) = (
+                key.calls[call].op.required_value(),
+                key.calls[call].returned,
+            );
             let mut failed = key.failed_calls();
-            let failed =
-                failed.find(|call| call.op.sets() == value && Some(call.invoked) < returned);
+            let failed = failed
+                .find(|call| call.op.written_value() == value && Some(call.invoked) < returned);
             match failed {
                 Some(failed) => format!(
                     "Only a failed operation would have set the value: {}.",
@@ -250,7 +257,7 @@ fn describe_possible_values(
     let possible_states = reachable_states(key, states, call.returned);
     if call
         .op
-        .needs()
+        .required_value()
         .is_some_and(|needed| possible_states.contains(&needed))
     {
         // An unanswered call could have set the needed value, but that unanswered call was already
@@ -302,11 +309,11 @@ fn format_alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> Strin
 /// Describes where the value that `stuck` observed could have come from.
 fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
-    let value = call.op.needs()?;
+    let value = call.op.required_value()?;
     let failed_setter = window.and_then(|window| {
         let mut failed = key.failed_calls().rev();
         failed.find(|call| {
-            call.op.sets() == Some(value) && window.is_linearizable_with(&key.calls, *call)
+            call.op.written_value() == Some(value) && window.is_linearizable_with(&key.calls, *call)
         })
     });
     if let Some(call) = failed_setter {
@@ -315,7 +322,7 @@ fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) 
             key.describe_call(&call)
         ));
     }
-    let setters = (0..key.calls.len()).filter(|&n| key.calls[n].op.sets() == Some(value));
+    let setters = (0..key.calls.len()).filter(|&n| key.calls[n].op.written_value() == Some(value));
     let value = required_value(key, stuck);
     let Some(first) = setters.clone().next().map(|first| &key.calls[first]) else {
         return Some(format!("No operation sets it to {value}."));
@@ -345,7 +352,7 @@ fn context_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let mut preceding: Vec<(usize, usize)> = Vec::new();
     let mut indeterminate = Vec::new();
     for (call, other) in key.calls.iter().enumerate() {
-        let changes_state = other.op.sets().is_some();
+        let changes_state = other.op.written_value().is_some();
         match other.returned {
             Some(time) if Some(time) < returned && (time > invoked || changes_state) => {
                 preceding.push((time, call));

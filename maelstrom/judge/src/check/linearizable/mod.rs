@@ -102,11 +102,11 @@ pub fn check(history: &History) -> LinKvAnalysis {
 /// Like [`check`], but with options.
 pub fn check_with(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     let keyed = history.with_keys();
-    check_store(keyed.as_ref().unwrap_or(history), options)
+    check_keyed_history(keyed.as_ref().unwrap_or(history), options)
 }
 
 /// Like [`check_with`], for a history in which every operation has a key.
-pub(crate) fn check_store(history: &History, options: &Options<'_>) -> LinKvAnalysis {
+pub(crate) fn check_keyed_history(history: &History, options: &Options<'_>) -> LinKvAnalysis {
     check_with_budget(history, BUDGET, options)
 }
 
@@ -129,9 +129,9 @@ fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) ->
 }
 
 /// Returns `true` if a quick check proves that the calls on a register are linearizable. `values`
-/// is the number of distinct values. If the result is `false`, call [`check_store`] for the verdict
+/// is the number of distinct values. If the result is `false`, call [`check_keyed_history`] for the verdict
 /// and its explanation.
-pub(crate) fn have_order(calls: &[Call], values: usize) -> bool {
+pub(crate) fn is_provably_linearizable(calls: &[Call], values: usize) -> bool {
     match UniqueWrites::new(calls, values) {
         Some(unique_writes) => unique_writes.linearize().is_ok(),
         None => {

@@ -18,7 +18,7 @@ impl RegisterOp {
     /// Returns the value that the register must hold before the operation, or `None` if any value
     /// is acceptable. If an operation is illegal in the current state, the search uses this value
     /// to find the unanswered operations that could make it legal.
-    pub fn needs(self) -> Option<Symbol> {
+    pub fn required_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),
             RegisterOp::Write(_) => None,
@@ -26,7 +26,7 @@ impl RegisterOp {
     }
 
     /// Returns the value that the operation stores, or `None` if it does not change the register.
-    pub fn sets(self) -> Option<Symbol> {
+    pub fn written_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(_) => None,
             // A compare-and-set to the same value changes nothing, so the search treats it like a
@@ -39,9 +39,9 @@ impl RegisterOp {
     /// Returns the value after the operation, or `None` if the operation is illegal when the
     /// register holds `value`.
     pub fn step(self, value: Symbol) -> Option<Symbol> {
-        match self.needs() {
+        match self.required_value() {
             Some(needed) if needed != value => None,
-            _ => Some(self.sets().unwrap_or(value)),
+            _ => Some(self.written_value().unwrap_or(value)),
         }
     }
 }

@@ -84,7 +84,7 @@ impl<'a> UniqueWrites<'a> {
     pub fn new(calls: &'a [Call], value_count: usize) -> Option<UniqueWrites<'a>> {
         let mut setters = vec![None; value_count];
         for (index, call) in calls.iter().enumerate() {
-            if let Some(value) = call.op.sets()
+            if let Some(value) = call.op.written_value()
                 && (value == NIL || setters[value as usize].replace(index).is_some())
             {
                 return None;

@@ -27,10 +27,10 @@ pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     let mut readers: Vec<(usize, Symbol)> = Vec::new();
     let mut writes: Vec<(usize, usize, Symbol)> = Vec::new();
     for (index, call) in calls.iter().enumerate() {
-        if let (Some(value), Some(_)) = (call.op.needs(), call.returned) {
+        if let (Some(value), Some(_)) = (call.op.required_value(), call.returned) {
             readers.push((index, value));
         }
-        if let (Some(value), Some(returned)) = (call.op.sets(), call.returned) {
+        if let (Some(value), Some(returned)) = (call.op.written_value(), call.returned) {
             writes.push((returned, index, value));
         }
     }
@@ -85,7 +85,7 @@ impl Setters {
         let mut setters = BTreeMap::from([(NIL, vec![(0, initial)])]);
         for index in order {
             let call = &calls[index];
-            let Some(value) = call.op.sets() else {
+            let Some(value) = call.op.written_value() else {
                 continue;
             };
             let entries: &mut Vec<(usize, Setter)> = setters.entry(value).or_default();
@@ -185,12 +185,12 @@ mod tests {
                 let returned = does_return.then_some(20 * (start + length) + 10 + index);
                 Call { op, invoked: 20 * start + index, returned }
             }).collect();
-            let sets = |call: &Call, value| call.op.sets() == Some(value);
+            let sets = |call: &Call, value| call.op.written_value() == Some(value);
             let is_stale = |call: &Call| {
-                let (Some(value), Some(returned)) = (call.op.needs(), call.returned) else { return false };
+                let (Some(value), Some(returned)) = (call.op.required_value(), call.returned) else { return false };
                 let mut setters = calls.iter().filter(|other| sets(other, value) && other.invoked < returned).peekable();
                 setters.peek().is_some() && setters.all(|setter| calls.iter().any(|other| {
-                    other.op.sets().is_some_and(|written| written != value)
+                    other.op.written_value().is_some_and(|written| written != value)
                         && setter.returned.is_some_and(|time| time < other.invoked)
                         && other.returned.is_some_and(|time| time < call.invoked)
                 }))

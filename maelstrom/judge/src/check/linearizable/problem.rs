@@ -90,7 +90,7 @@ impl Problem {
         let optional = observable_classes(&required, unanswered);
         let mut by_state: BTreeMap<Symbol, Vec<u32>> = BTreeMap::new();
         for (index, class) in (0..).zip(&optional) {
-            if let Some(state) = class.op.sets() {
+            if let Some(state) = class.op.written_value() {
                 by_state.entry(state).or_default().push(index);
             }
         }
@@ -138,7 +138,7 @@ impl Problem {
             .map_or(0, |previous_layer| self.layer_ends[previous_layer]);
         let calls = &self.pending[start as usize..self.layer_ends[layer] as usize];
         let calls = calls.iter().copied();
-        calls.filter(move |&call| self.op(call).sets().is_some() == changes_state)
+        calls.filter(move |&call| self.op(call).written_value().is_some() == changes_state)
     }
 
     /// Returns the classes of unanswered calls that set `state`, in ascending order.
@@ -196,21 +196,21 @@ fn observable_classes(
     let mut last_needed_at = BTreeMap::new();
     for call in required {
         // The calls are sorted by return time, so the latest return wins.
-        if let Some(state) = call.op.needs() {
+        if let Some(state) = call.op.required_value() {
             last_needed_at.insert(state, call.returned);
         }
     }
     // Returns the last time at which another call can observe an unanswered call.
     let last_observation =
         |last_needed_at: &BTreeMap<Symbol, usize>, op: RegisterOp, invoked: usize| {
-            let deadline = last_needed_at.get(&op.sets()?).copied();
+            let deadline = last_needed_at.get(&op.written_value()?).copied();
             deadline.filter(|&deadline| invoked < deadline)
         };
     loop {
         let mut is_fixed_point = true;
         for &(op, invoked, _) in &unanswered {
             if let Some(deadline) = last_observation(&last_needed_at, op, invoked)
-                && let Some(needed_state) = op.needs()
+                && let Some(needed_state) = op.required_value()
                 && last_needed_at
                     .get(&needed_state)
                     .is_none_or(|&last| last < deadline)
@@ -239,7 +239,7 @@ fn observable_classes(
     let mut classes: Vec<OptionalClass> = classes.into_values().collect();
     for class in &mut classes {
         class.members.sort_unstable();
-        if let (Some(_), Some(written)) = (class.op.needs(), class.op.sets()) {
+        if let (Some(_), Some(written)) = (class.op.required_value(), class.op.written_value()) {
             let write = ops.binary_search(&RegisterOp::Write(written));
             class.substitute_write = write.ok().map(|class| class as u32);
         }

@@ -62,7 +62,7 @@ pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
         window.is_violation(calls, None).then_some(window)
     })?;
     for call in window.calls.clone() {
-        if call != stuck && calls[call].op.sets().is_none() {
+        if call != stuck && calls[call].op.written_value().is_none() {
             let mut smaller = window.clone();
             smaller.calls.retain(|&other| other != call);
             if smaller.is_violation(calls, None) {
@@ -138,7 +138,11 @@ impl Window {
         if !self.from_start {
             let required = problem.required.iter().map(|call| call.op);
             let optional = problem.optional.iter().map(|class| class.op);
-            states.extend(required.chain(optional).filter_map(|op| op.needs()));
+            states.extend(
+                required
+                    .chain(optional)
+                    .filter_map(|op| op.required_value()),
+            );
             states.insert(UNUSED_VALUE);
         }
         matches!(

@@ -67,7 +67,7 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
                 (ErrorType::G1c, ErrorType::Pl2CycleExists, component)
             }
             None => {
-                real_time.each_pair(&scc, |first, second| links.push((first, second)));
+                real_time.for_each_edge(&scc, |first, second| links.push((first, second)));
                 // Add a direct real-time edge wherever a message was polled before its send began,
                 // because that edge gives the shortest possible cycle.
                 let op = |position: usize| &ops[scc[position]];

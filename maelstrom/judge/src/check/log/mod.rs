@@ -161,7 +161,7 @@ impl Uncheckable {
 /// that key (see [`VALID_IN_EDDY`]). Finally, the verdict is unknown if clients sent the same
 /// message twice and the history shows a duplicate or an aborted read.
 pub fn check(history: &History) -> LogAnalysis {
-    check_by(history, Rules::Jepsen)
+    check_with_rules(history, Rules::Jepsen)
 }
 
 /// How to treat the cases in which Jepsen's checker deviates from its own anomaly definitions.
@@ -175,7 +175,7 @@ pub(crate) enum Rules {
 }
 
 /// Checks a history under the given rules.
-pub(crate) fn check_by(history: &History, rules: Rules) -> LogAnalysis {
+pub(crate) fn check_with_rules(history: &History, rules: Rules) -> LogAnalysis {
     analyze(history, rules).unwrap_or_else(|Uncheckable { error, text }| LogAnalysis {
         verdict: Verdict::Unknown,
         errors: BTreeMap::new(),

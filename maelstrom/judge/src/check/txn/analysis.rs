@@ -63,8 +63,10 @@ pub struct RequestedModels {
 impl RequestedModels {
     /// Looks up models by name. An unrecognized name makes the verdict unknown.
     pub fn from_names(names: &[String]) -> RequestedModels {
-        let models = names.iter().filter_map(|name| model::named(name));
-        let unknown = names.iter().find(|name| model::named(name).is_none());
+        let models = names.iter().filter_map(|name| model::find_by_name(name));
+        let unknown = names
+            .iter()
+            .find(|name| model::find_by_name(name).is_none());
         RequestedModels {
             forbidden: models.flat_map(Model::forbidden).collect(),
             unknown_name: unknown.cloned(),
@@ -115,7 +117,7 @@ pub fn find_cycles<'h>(
 ) {
     let order = match requested.strongest_order() {
         // Without invocations, the real-time order between processes is unknown.
-        Order::Realtime if !txns.have_invocations() => Order::Process,
+        Order::Realtime if !txns.has_invocations() => Order::Process,
         order => order,
     };
     let real_time = match order {
@@ -123,7 +125,7 @@ pub fn find_cycles<'h>(
         _ => RealTime::default(),
     };
     let session_predecessors = match order {
-        Order::Process => txns.sessions(),
+        Order::Process => txns.session_predecessors(),
         _ => Vec::new(),
     };
     let graph = Graph::build(txns.all.len(), |second, add_edge| {

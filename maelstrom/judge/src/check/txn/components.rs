@@ -13,7 +13,7 @@ use super::order::RealTime;
 pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     let node_count = graph.node_count();
     // The vertices are the transactions, followed by the auxiliary nodes of the real-time order
-    // (see `RealTime::moments`).
+    // (see `RealTime::moment_count`).
     let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
         Some(moment) => match edge_index {
             0 => Some(time.ended_at(moment)),
@@ -31,7 +31,7 @@ pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
         }
     };
     let mut cyclic_components = Vec::new();
-    for_each_component(node_count + time.moments(), predecessor, |component| {
+    for_each_component(node_count + time.moment_count(), predecessor, |component| {
         if component.len() > 1 {
             let transactions = component.iter().copied();
             let mut members: Vec<Node> =

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::anomaly::Anomaly;
 use super::graph::{Dependencies, Link, Node, Relation};
 use super::search::Cycle;
-use super::transaction::{Mop, Transaction, Transactions};
-use super::words::in_words;
+use super::transaction::{MicroOp, Transaction, Transactions};
+use super::words::format_transaction;
 use crate::edn::Value;
 use crate::history::Operation;
 
@@ -64,7 +64,7 @@ impl Example {
     pub fn for_read(
         txns: &Transactions<'_>,
         txn: &Transaction<'_>,
-        (read, value): (&Mop<'_>, String),
+        (read, value): (&MicroOp<'_>, String),
         extra_fields: Vec<(&str, Value)>,
         contradicted_fact: std::fmt::Arguments<'_>,
     ) -> Example {
@@ -72,7 +72,7 @@ impl Example {
         let text = format!(
             "operation {} did {}\nit read key {key} as {value}, but {contradicted_fact}",
             operation.index,
-            in_words(&operation.value),
+            format_transaction(&operation.value),
         );
         let summary = format!(
             "a transaction read {value} from key {}, but {contradicted_fact}",
@@ -145,7 +145,7 @@ impl<'h> Explainer<'_, 'h> {
         let operations = operations.map(|&node| self.txns.all[node].operation);
         let txn_lines = (1..).zip(operations.clone()).map(|(name, operation)| {
             let (process, index) = (operation.process, operation.index);
-            let micro_ops = in_words(&operation.value);
+            let micro_ops = format_transaction(&operation.value);
             format!("T{name}: {micro_ops} (operation {index}, process {process})")
         });
         let mut lines: Vec<String> = txn_lines.collect();
@@ -206,7 +206,7 @@ impl<'h> Explainer<'_, 'h> {
                 step.push(("process", process.to_edn()));
             }
             Relation::Realtime => {
-                let (end, start) = (first_txn.operation, second_txn.beginning());
+                let (end, start) = (first_txn.operation, second_txn.start_entry());
                 dependency.reason = match format_distinct_times(end.time, start.time) {
                     Some([end, start]) => {
                         format!("{a} had ended at {end} s, before {b} began at {start} s")

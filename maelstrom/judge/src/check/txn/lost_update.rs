@@ -6,7 +6,7 @@ use super::anomaly::Anomaly;
 use super::explain::Example;
 use super::graph::Node;
 use super::transaction::{Key, Transactions};
-use super::words::{format_list, in_words};
+use super::words::{format_list, format_transaction};
 use crate::edn::Value;
 use crate::history::Operation;
 
@@ -30,8 +30,8 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
     // For each key, the latest transaction that read the key, and the version that this transaction
     // read first. The version is cleared when that transaction writes the key.
     let mut first_reads: Vec<Option<(Node, Option<&Value>)>> = vec![None; txns.keys.len()];
-    for (node, txn) in txns.ok() {
-        for micro_op in &txn.mops {
+    for (node, txn) in txns.committed() {
+        for micro_op in &txn.micro_ops {
             let first_read = &mut first_reads[micro_op.key as usize];
             let own_read = first_read.as_mut().filter(|(reader, _)| *reader == node);
             match (micro_op.is_read, own_read) {
@@ -76,7 +76,11 @@ fn build_example(txns: &Transactions<'_>, updates: &[Update<'_>]) -> Example {
     let version_text = format_list(version);
     let mut text = format!("each of these read key {key} as {version_text} and then wrote it:");
     for op in operations.clone() {
-        text += &format!("\n{} (operation {})", in_words(&op.value), op.index);
+        text += &format!(
+            "\n{} (operation {})",
+            format_transaction(&op.value),
+            op.index
+        );
     }
     let txns_edn = operations.clone().map(Operation::to_edn);
     let edn = Value::map([

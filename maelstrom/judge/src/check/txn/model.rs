@@ -114,7 +114,7 @@ static MODELS: &[Model] = &[
 
 /// Returns whether `name` is a known consistency model.
 pub fn is_model(name: &str) -> bool {
-    named(name).is_some()
+    find_by_name(name).is_some()
 }
 
 /// Returns the names and aliases of all consistency models, weakest first.
@@ -127,7 +127,7 @@ pub fn model_names() -> Vec<&'static str> {
 }
 
 /// Looks up a model by its name or an alias.
-pub fn named(name: &str) -> Option<&'static Model> {
+pub fn find_by_name(name: &str) -> Option<&'static Model> {
     MODELS
         .iter()
         .find(|model| model.name == name || model.aliases.contains(&name))
@@ -140,7 +140,7 @@ impl Model {
         let mut next = 0;
         while let Some(model) = all.get(next) {
             for name in model.implies {
-                let weaker = named(name).expect("the table names only its own models");
+                let weaker = find_by_name(name).expect("the table names only its own models");
                 if !all.iter().any(|known| known.name == weaker.name) {
                     all.push(weaker);
                 }
@@ -205,7 +205,7 @@ mod tests {
                 assert!(names.insert(*name), "{name} twice");
             }
         }
-        assert!(named("no-such-model").is_none());
+        assert!(find_by_name("no-such-model").is_none());
     }
 
     #[test]

@@ -37,7 +37,7 @@ impl RealTime {
     /// completion of one transaction. It has incoming edges from that transaction and from the
     /// previous moment. Moments connect each transaction to all its predecessors with only a few
     /// links.
-    pub fn moments(&self) -> usize {
+    pub fn moment_count(&self) -> usize {
         self.completed.len()
     }
 
@@ -52,7 +52,7 @@ impl RealTime {
     }
 
     /// Yields each pair `(i, j)` for which `nodes[i]` directly precedes `nodes[j]` in real time.
-    pub fn each_pair(&self, nodes: &[Node], yield_pair: impl FnMut(usize, usize)) {
+    pub fn for_each_edge(&self, nodes: &[Node], yield_pair: impl FnMut(usize, usize)) {
         if !self.completed.is_empty() {
             let completion_rank = |node: Node| self.completed.binary_search(&(node as u32)).ok();
             let span = |&node: &Node| {

@@ -43,7 +43,7 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
     let failure = match Transactions::parse(history, "w") {
         Ok(txns) => {
             let use_real_time =
-                use_real_time && requested.forbids_stale_reads() && txns.have_invocations();
+                use_real_time && requested.forbids_stale_reads() && txns.has_invocations();
             let versions = Versions::infer(&txns, use_real_time, &mut anomalies);
             unwritten_remark = reads::find(&txns, &mut anomalies);
             lost_update::find(&txns, &mut anomalies);

@@ -113,7 +113,7 @@ impl<'a> Component<'a> {
             }
         }
         let realtime = Relations::of(&[Relation::Realtime]);
-        time.each_pair(nodes, |first, second| links[first].push((second, realtime)));
+        time.for_each_edge(nodes, |first, second| links[first].push((second, realtime)));
         for links in &mut links {
             links.sort_by_key(|link| link.0);
             links.dedup_by(|link, previous| {

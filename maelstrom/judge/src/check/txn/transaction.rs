@@ -13,7 +13,7 @@ pub type Key = u32;
 
 /// A micro-operation: one read or write step of a transaction.
 #[derive(Clone, Copy, Debug)]
-pub struct Mop<'h> {
+pub struct MicroOp<'h> {
     /// Whether this is a read (`[:r k v]`) rather than a write (`[:append k v]` or `[:w k v]`).
     pub is_read: bool,
     /// The key.
@@ -36,12 +36,12 @@ pub struct Transaction<'h> {
     /// `Ok`, `Fail`, or `Info` if the outcome is unknown.
     pub outcome: Kind,
     /// The steps, in order.
-    pub mops: Box<[Mop<'h>]>,
+    pub micro_ops: Box<[MicroOp<'h>]>,
 }
 
 impl<'h> Transaction<'h> {
     /// Returns the invocation, or the completion if the history has no invocation.
-    pub fn beginning(&self) -> &'h Operation {
+    pub fn start_entry(&self) -> &'h Operation {
         self.invocation.unwrap_or(self.operation)
     }
 
@@ -56,16 +56,16 @@ impl<'h> Transaction<'h> {
     }
 
     /// Returns the reads with their positions.
-    pub fn reads(&self) -> impl Iterator<Item = (usize, &Mop<'h>)> {
-        self.mops
+    pub fn reads(&self) -> impl Iterator<Item = (usize, &MicroOp<'h>)> {
+        self.micro_ops
             .iter()
             .enumerate()
             .filter(|(_, micro_op)| micro_op.is_read)
     }
 
     /// Returns the writes with their positions.
-    pub fn writes(&self) -> impl Iterator<Item = (usize, &Mop<'h>)> {
-        self.mops
+    pub fn writes(&self) -> impl Iterator<Item = (usize, &MicroOp<'h>)> {
+        self.micro_ops
             .iter()
             .enumerate()
             .filter(|(_, micro_op)| !micro_op.is_read)
@@ -124,7 +124,7 @@ impl<'h> Transactions<'h> {
                     )
                 })?;
                 let key = keys.intern(key) as Key;
-                mops.push(Mop {
+                mops.push(MicroOp {
                     is_read,
                     key,
                     is_external: false,
@@ -136,7 +136,7 @@ impl<'h> Transactions<'h> {
                 operation,
                 invocation,
                 outcome,
-                mops: mops.into(),
+                micro_ops: mops.into(),
             });
         }
         parsed.keys = keys.values;
@@ -144,32 +144,32 @@ impl<'h> Transactions<'h> {
     }
 
     /// Returns whether the history records when transactions began.
-    pub fn have_invocations(&self) -> bool {
+    pub fn has_invocations(&self) -> bool {
         self.all.iter().any(|txn| txn.invocation.is_some())
     }
 
     /// Returns the real-time order of the transactions. Failed transactions are unordered.
     pub fn real_time(&self) -> RealTime {
         RealTime::new(self.all.iter().map(|txn| match txn.outcome {
-            Kind::Ok => (txn.beginning().index, Some(txn.operation.index)),
+            Kind::Ok => (txn.start_entry().index, Some(txn.operation.index)),
             Kind::Fail => (0, None),
             // An indeterminate transaction may take effect after all others.
-            Kind::Info | Kind::Invoke => (txn.beginning().index, None),
+            Kind::Info | Kind::Invoke => (txn.start_entry().index, None),
         }))
     }
 
     /// Returns, for each committed transaction, the previous committed transaction of its process.
-    pub fn sessions(&self) -> Vec<Option<Node>> {
+    pub fn session_predecessors(&self) -> Vec<Option<Node>> {
         let mut last_by_process: BTreeMap<Process, Node> = BTreeMap::new();
         let mut predecessors = vec![None; self.all.len()];
-        for (node, txn) in self.ok() {
+        for (node, txn) in self.committed() {
             predecessors[node] = last_by_process.insert(txn.operation.process, node);
         }
         predecessors
     }
 
     /// Returns the committed transactions with their indices.
-    pub fn ok(&self) -> impl Iterator<Item = (usize, &Transaction<'h>)> {
+    pub fn committed(&self) -> impl Iterator<Item = (usize, &Transaction<'h>)> {
         self.all.iter().enumerate().filter(|(_, txn)| txn.is_ok())
     }
 }
@@ -183,7 +183,7 @@ struct LatestAccess {
 
 impl LatestAccess {
     /// Marks the external steps of transaction `txn`.
-    fn mark_external(&mut self, mops: &mut [Mop<'_>], txn: usize, key_count: usize) {
+    fn mark_external(&mut self, mops: &mut [MicroOp<'_>], txn: usize, key_count: usize) {
         self.last_accessor.resize(key_count, None);
         self.last_writer.resize(key_count, None);
         for micro_op in mops.iter_mut() {

@@ -36,7 +36,7 @@ pub fn step_in_words(step: &Value, elements_max: usize) -> String {
 }
 
 /// Formats a whole transaction.
-pub(crate) fn in_words(transaction: &Value) -> String {
+pub(crate) fn format_transaction(transaction: &Value) -> String {
     let steps = transaction.as_seq().unwrap_or_default().iter();
     let steps: Vec<String> = steps.map(|step| step_in_words(step, usize::MAX)).collect();
     steps.join(", ")

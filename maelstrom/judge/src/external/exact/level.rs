@@ -84,7 +84,7 @@ pub(in crate::external) struct Level {
 impl Level {
     /// Returns the model with this name or alias.
     pub fn from_name(name: &str) -> Option<Level> {
-        let name = model::named(name)?.name;
+        let name = model::find_by_name(name)?.name;
         let implied_elle_model = match name {
             "linearizable" => "strong-serializable",
             "sequential" | "session-serializable" => "strong-session-serializable",

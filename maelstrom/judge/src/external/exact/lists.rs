@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::level::Rule;
 use super::observed::{Observations, PrecheckError, Read, Write, Writes};
 use crate::check::txn::graph::Node;
-use crate::check::txn::transaction::{Key, Mop};
+use crate::check::txn::transaction::{Key, MicroOp};
 use crate::edn::Value;
 
 /// The longest read of a list.
@@ -54,7 +54,7 @@ pub(super) fn resolve_reads(
     let ambiguous_keys: BTreeSet<Key> = writes.repeated_values().map(|(key, _)| key).collect();
 
     let mut longest = vec![LongestRead::default(); txns.keys.len()];
-    for (reader, txn) in txns.ok() {
+    for (reader, txn) in txns.committed() {
         for (_, mop) in txn
             .reads()
             .filter(|(_, mop)| !ambiguous_keys.contains(&mop.key))
@@ -85,7 +85,7 @@ pub(super) fn resolve_reads(
     let mut reads = Vec::new();
     for (node, txn) in txns.all.iter().enumerate() {
         let has_constrained_reads = txn.is_ok() && rule != Rule::Uncommitted;
-        for (mop_index, mop) in (0..).zip(&txn.mops).filter(|_| has_constrained_reads) {
+        for (mop_index, mop) in (0..).zip(&txn.micro_ops).filter(|_| has_constrained_reads) {
             let own_appends = &mut own_appends[mop.key as usize];
             let own_append_count = own_appends
                 .filter(|(txn, _)| *txn == node)
@@ -121,7 +121,7 @@ impl<'h> ListReadResolver<'_, 'h> {
     fn checked_elements(
         &self,
         reader: Node,
-        read: &Mop<'h>,
+        read: &MicroOp<'h>,
     ) -> Result<Cow<'h, [Value]>, PrecheckError> {
         let (writes, key) = (self.writes, read.key);
         let Some(elements) = as_list(read.value) else {

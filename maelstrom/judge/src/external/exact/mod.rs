@@ -34,7 +34,7 @@ use crate::check::txn::DataType;
 use crate::check::txn::anomaly::Order;
 use crate::check::txn::graph::Node;
 use crate::check::txn::transaction::Transactions;
-use crate::check::txn::words::in_words;
+use crate::check::txn::words::format_transaction;
 use crate::edn::Value;
 use crate::history::History;
 
@@ -84,7 +84,7 @@ impl<'h> Search<'h> {
             DataType::Register => "w",
         };
         let txns = Transactions::parse(history, write_name).map_err(Decision::Unknown)?;
-        if level.order == Order::Realtime && !txns.have_invocations() {
+        if level.order == Order::Realtime && !txns.has_invocations() {
             level.order = Order::Process;
         }
         let observations =
@@ -192,7 +192,7 @@ fn no_order_finding(
         .filter_map(|node| Some(txns.all.get(node)?.operation))
         .collect();
     let lines = operations.iter().map(|operation| {
-        let micro_ops = in_words(&operation.value);
+        let micro_ops = format_transaction(&operation.value);
         let (index, process) = (operation.index, operation.process);
         format!("operation {index} (process {process}): {micro_ops}")
     });

@@ -13,7 +13,7 @@ use crate::check::txn::anomaly::Order;
 use crate::check::txn::graph::Node;
 use crate::check::txn::order::RealTime;
 use crate::check::txn::transaction::{Key, Transactions};
-use crate::check::txn::words::in_words;
+use crate::check::txn::words::format_transaction;
 use crate::edn::Value;
 
 /// A read of another transaction's write, or of the initial state.
@@ -155,7 +155,7 @@ impl Observations {
 
     /// Returns the number of transactions and moments.
     pub fn node_count(&self) -> usize {
-        self.is_committed.len() + self.real_time.moments()
+        self.is_committed.len() + self.real_time.moment_count()
     }
 
     /// Returns the updates of a node, or an empty slice if the transaction did not commit.
@@ -211,7 +211,7 @@ impl Observations {
                 );
             }
         }
-        for moment in 0..self.real_time.moments() {
+        for moment in 0..self.real_time.moment_count() {
             edges.push((self.real_time.ended_at(moment), txn_count + moment));
             edges.extend((moment > 0).then(|| (txn_count + moment - 1, txn_count + moment)));
         }
@@ -239,7 +239,7 @@ impl Observations {
             for (ordinal, &(key, mop_index)) in
                 by_key.flat_map(|write_positions| (0..).zip(write_positions))
             {
-                let mop = &txn.mops[mop_index as usize];
+                let mop = &txn.micro_ops[mop_index as usize];
                 let write = Write {
                     txn: node,
                     ordinal,
@@ -284,7 +284,7 @@ impl Observations {
         let mut own_write: Vec<Option<(Node, &Value)>> = vec![None; txns.keys.len()];
         let mut reads = Vec::new();
         for (node, txn) in txns.all.iter().enumerate() {
-            for (mop_index, mop) in (0..).zip(&txn.mops).filter(|_| txn.is_ok()) {
+            for (mop_index, mop) in (0..).zip(&txn.micro_ops).filter(|_| txn.is_ok()) {
                 let own_write = &mut own_write[mop.key as usize];
                 if !mop.is_read {
                     *own_write = Some((node, mop.value));
@@ -433,7 +433,7 @@ fn read_anomaly(
         "{name}: operation {} read key {} {detail}\n  {}",
         operation.index,
         txns.keys[key as usize].words(),
-        in_words(&operation.value)
+        format_transaction(&operation.value)
     );
     PrecheckError::Anomaly(Finding::new(name, text, [operation.index]))
 }

@@ -103,7 +103,7 @@ impl Prefix {
             positions: vec![0; observations.node_count()],
             writers: vec![Vec::new(); observations.versions.len()],
             readers: vec![Vec::new(); observations.versions.len()],
-            last_txn_at_moment: vec![0; observations.real_time.moments()],
+            last_txn_at_moment: vec![0; observations.real_time.moment_count()],
             steps: 0,
         }
     }

@@ -26,7 +26,7 @@ pub(super) fn withhold_if_ambiguous(
     });
     let (remarks, open_questions): (Vec<_>, Vec<_>) = (questions.iter())
         .partition(|question| question.impact == Impact::Remark || verdict == Verdict::Unknown);
-    let field_name = |question: &Question| transcript.cells.interned(question.name);
+    let field_name = |question: &Question| transcript.cells.interned_text(question.name);
     let condition = |question: &Question| {
         format!(
             "if the field {:?} {}",

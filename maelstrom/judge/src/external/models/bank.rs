@@ -86,7 +86,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
 /// Parses the result of a read: a map from account to balance, a list of balances, or a list of
 /// accounts.
 fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>> {
-    let inner = result.fields("balances accounts").next();
+    let inner = result.field_values("balances accounts").next();
     let result = inner
         .filter(|value| value.as_number().is_none())
         .unwrap_or(result);
@@ -130,10 +130,10 @@ fn parse_account(index: usize, account: &Value) -> Option<(Value, &Value)> {
     if account.as_map().is_none() {
         return Some((index.into(), account));
     }
-    let name = account.fields(ID_FIELDS).next().cloned();
+    let name = account.field_values(ID_FIELDS).next().cloned();
     Some((
         name.unwrap_or(index.into()),
-        account.fields(BALANCE_FIELDS).next()?,
+        account.field_values(BALANCE_FIELDS).next()?,
     ))
 }
 

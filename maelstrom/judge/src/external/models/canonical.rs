@@ -54,7 +54,7 @@ impl OperationSplitter<'_> {
             Keys::None => return Some(Cell::ABSENT),
             Keys::Field => pair.field_value(self.conventions.key_field, self.transcript),
             Keys::Value => {
-                let recorded_value = if pair.invocation.value.is_nothing() {
+                let recorded_value = if pair.invocation.value.is_nil_or_absent() {
                     pair.completion.value
                 } else {
                     pair.invocation.value
@@ -65,13 +65,13 @@ impl OperationSplitter<'_> {
                 }
             }
         };
-        Some(key).filter(|key| !key.is_nothing())
+        Some(key).filter(|key| !key.is_nil_or_absent())
     }
 
     /// Returns the argument without the key. Some clients record the argument only in the completion.
     pub fn argument(&self, pair: &OperationPair<'_>) -> Cell {
         let is_argument_in_completion = matches!(pair.role, Role::Update | Role::Cas)
-            && pair.invocation.value.is_nothing()
+            && pair.invocation.value.is_nil_or_absent()
             && self.conventions.stats[pair.function].is_argument_in_completion();
         let entry = if is_argument_in_completion {
             pair.completion
@@ -106,7 +106,7 @@ impl OperationSplitter<'_> {
             Role::Lock => pair.invocation.value,
             _ => self.argument(pair),
         };
-        !argument.is_nothing() && self.transcript.cells.are_equal(answer, argument)
+        !argument.is_nil_or_absent() && self.transcript.cells.are_equal(answer, argument)
     }
 
     /// Converts an operation to a `Call`. `key` is the key of the operation's object.
@@ -134,7 +134,7 @@ impl OperationSplitter<'_> {
                 None => (outcome().unwrap_or(Kind::Ok), Cell::NIL),
             },
             (Some(Kind::Ok), Role::Cas) => {
-                let is_value = answer.is_nothing() && responses.cas_may_return_nil;
+                let is_value = answer.is_nil_or_absent() && responses.cas_may_return_nil;
                 let outcome = outcome().filter(|_| !is_value);
                 match outcome.or_else(|| self.cas_outcome(answer, argument, responses.cas_returns))
                 {
@@ -187,7 +187,7 @@ impl OperationSplitter<'_> {
     fn without_key_prefix(&self, value: Cell) -> Cell {
         match self.transcript.cells.as_seq(value) {
             Some([_, value]) => *value,
-            Some([_, _, ..]) => self.transcript.cells.rest(value),
+            Some([_, _, ..]) => self.transcript.cells.without_first_element(value),
             _ => Cell::NIL,
         }
     }
@@ -207,8 +207,12 @@ fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
 /// Converts a compare-and-set argument with named fields to `[from to]`. Other values are returned
 /// unchanged.
 pub(super) fn cas_arguments(value: Value) -> Value {
-    let from = value.fields("from old expected expect compare").next();
-    let to = value.fields("to new replacement update value swap").next();
+    let from = value
+        .field_values("from old expected expect compare")
+        .next();
+    let to = value
+        .field_values("to new replacement update value swap")
+        .next();
     match from.zip(to) {
         Some((from, to)) => Value::vector([from.clone(), to.clone()]),
         None => value,

@@ -68,7 +68,7 @@ pub(super) fn has_cross_key_read_in_object(
         };
         for &value in read_values
             .iter()
-            .filter(|value| !value.is_nothing() && Some(**value) != initial)
+            .filter(|value| !value.is_nil_or_absent() && Some(**value) != initial)
         {
             if !written_values.contains(&(field_value(call)?, non_list_cell(value, cells)?)) {
                 return Some(true);
@@ -120,7 +120,7 @@ pub(super) fn has_cross_key_read_in_transactions<'t>(
         .unwrap_or(initial);
     let initial = cells.find(initial);
     let is_cross_key_read = |read @ [.., value]: [Cell; 3]| {
-        !value.is_nothing() && Some(value) != initial && !written_values.contains(&read)
+        !value.is_nil_or_absent() && Some(value) != initial && !written_values.contains(&read)
     };
     Some(read_values.into_iter().any(is_cross_key_read))
 }

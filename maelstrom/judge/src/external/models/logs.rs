@@ -29,7 +29,7 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
             "no send or poll succeeded, so nothing was tested",
         ));
     }
-    let analysis = Box::new(log::check_by(history, log::Rules::Definition));
+    let analysis = Box::new(log::check_with_rules(history, log::Rules::Definition));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was assumed to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
     if errors.eq([&log::ErrorType::Unseen]) {

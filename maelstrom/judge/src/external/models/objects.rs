@@ -120,7 +120,7 @@ impl PairedOperations {
         }
         let cli_options = (0..).zip(function_cache).filter_map(|(name, function)| {
             let (name, meaning) = (
-                transcript.cells.interned(name),
+                transcript.cells.interned_text(name),
                 model.functions[usize::from(function?)].name,
             );
             (**name != *meaning).then(|| CliOption::inferred(option("operation", meaning, name)))
@@ -238,7 +238,7 @@ impl<'t> Objects<'t> {
             calls[*index].1.push(splitter.call(&pair, key, &responses));
         }
         for (index, key) in composite_keys {
-            calls[index].0 = transcript.to_mut().cells.cell(&key);
+            calls[index].0 = transcript.to_mut().cells.store_value(&key);
         }
         cli_options.extend(responses.cli_options);
         Ok(Objects {
@@ -352,7 +352,7 @@ fn find_function_index(
     transcript: &Transcript,
     model: &NamedModel,
 ) -> Result<u8, Box<dyn Analysis>> {
-    let name = transcript.cells.interned(entry.function);
+    let name = transcript.cells.interned_text(entry.function);
     let Some(function) = find(model.functions, name) else {
         let names: Vec<&str> = model
             .functions

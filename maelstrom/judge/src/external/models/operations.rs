@@ -1,7 +1,7 @@
 //! Defines the functions of a model, such as `read` and `write`, and the calls to those functions
 //! in a history.
 
-use crate::edn::{Value, plain};
+use crate::edn::{Value, normalize_name};
 use crate::history::Process;
 
 /// A function of a model, such as `read` or `enqueue`.
@@ -41,7 +41,7 @@ pub enum Role {
 
 /// Returns the index of the function with this name or alias.
 pub(super) fn find(functions: &[Function], f: &str) -> Option<usize> {
-    let normalized_name = plain(f);
+    let normalized_name = normalize_name(f);
     functions.iter().position(|function| {
         function.name == normalized_name
             || function

@@ -143,7 +143,7 @@ impl<'t> UnknownField<'t> {
                 impact
             }
         };
-        let name = self.transcript.cells.interned(self.name);
+        let name = self.transcript.cells.interned_text(self.name);
         if self.transcript.dialect.field(name) == Some(Field::Label) {
             key_candidate()
         } else if self
@@ -176,7 +176,8 @@ impl<'t> UnknownField<'t> {
                 .filter(|(invocation, _)| self.is_set_in(invocation))
                 .peekable();
             let may_be_argument = invocations_with_field.peek().is_some()
-                && invocations_with_field.all(|(invocation, _)| invocation.value.is_nothing());
+                && invocations_with_field
+                    .all(|(invocation, _)| invocation.value.is_nil_or_absent());
             may_be_argument.then_some((AS_VALUE, Impact::Invalid))
         }
     }
@@ -189,7 +190,7 @@ impl<'t> UnknownField<'t> {
         objects: impl Fn() -> Option<&'t Objects<'t>>,
     ) -> Option<Question> {
         let (meaning, impact) = self.possible_meaning(options)?;
-        let name = self.transcript.cells.interned(self.name);
+        let name = self.transcript.cells.interned_text(self.name);
         let mut question = Question {
             name: self.name,
             meaning,
@@ -255,7 +256,7 @@ impl<'t> UnknownField<'t> {
             .operations()
             .flat_map(|(invocation, completion)| [invocation, completion]);
         functions.all(|function| function.role != Role::Lock)
-            && entries.all(|entry| entry.value.is_nothing())
+            && entries.all(|entry| entry.value.is_nil_or_absent())
     }
 
     /// Returns whether the field may hold the responses. For that, the field must appear in at
@@ -266,13 +267,13 @@ impl<'t> UnknownField<'t> {
         let lacks_response = |(invocation, completion): (&Entry, &Entry)| {
             if !completion.has_single_value {
                 !self.is_set_in(invocation)
-                    && (completion.value.is_nothing()
+                    && (completion.value.is_nil_or_absent()
                         || cells.are_equal(completion.value, invocation.value))
             } else if length(completion.value).is_some() {
                 // The value lists the steps of a transaction, and the field may list their results.
                 length(completion.value) == length(self.value_in(completion))
             } else {
-                completion.value.is_nothing()
+                completion.value.is_nil_or_absent()
             }
         };
         let operations_with_field = || {
@@ -289,7 +290,7 @@ impl<'t> UnknownField<'t> {
     fn holds_outcomes(&self) -> bool {
         let (cells, mut words) = (&self.transcript.cells, BTreeSet::new());
         let is_word = |cell: Cell| {
-            cell.is_nothing()
+            cell.is_nil_or_absent()
                 || cells.as_name(cell).is_some_and(|word| {
                     words.insert(word);
                     word.len() > 1 && words.len() <= MAX_SMALL_COUNT
@@ -369,11 +370,17 @@ impl<'t> UnknownField<'t> {
     /// Returns the role of an entry's function, or `None` for transactions and logs.
     fn role(&self, entry: &Entry) -> Option<Role> {
         let functions = self.model.functions;
-        Some(functions[find(functions, self.transcript.cells.interned(entry.function))?].role)
+        Some(
+            functions[find(
+                functions,
+                self.transcript.cells.interned_text(entry.function),
+            )?]
+            .role,
+        )
     }
 
     fn is_set_in(&self, entry: &Entry) -> bool {
-        !self.value_in(entry).is_nothing()
+        !self.value_in(entry).is_nil_or_absent()
     }
 
     fn ok_operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {

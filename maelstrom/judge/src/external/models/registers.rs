@@ -77,7 +77,7 @@ fn check_with_initial(history: &History, strict_nil: bool, initial: Value) -> Li
         initial,
         on_key: None,
     };
-    linearizable::check_store(history, &options)
+    linearizable::check_keyed_history(history, &options)
 }
 
 /// Returns the first value that was observed before any operation had begun to write it.
@@ -116,7 +116,7 @@ fn is_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let mut calls = Vec::with_capacity(object.calls.len());
     for call in object.calls {
         let is_answered = call.outcome == Kind::Ok;
-        let is_unconstrained = !is_answered || (call.result.is_nothing() && !strict_nil);
+        let is_unconstrained = !is_answered || (call.result.is_nil_or_absent() && !strict_nil);
         let op = match (object.role(call), cells.as_seq(call.argument)) {
             _ if call.outcome == Kind::Fail => continue,
             (Role::Query, _) if is_unconstrained => continue,
@@ -137,5 +137,5 @@ fn is_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
             returned: is_answered.then_some(returned),
         });
     }
-    linearizable::have_order(&calls, symbols.len())
+    linearizable::is_provably_linearizable(&calls, symbols.len())
 }

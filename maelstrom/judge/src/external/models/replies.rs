@@ -124,7 +124,7 @@ impl ResponseMeanings {
             let answers = &mut responses.answers[pair.function];
             let is_number = answer.as_int().is_some();
             match pair.role {
-                Role::Query if answer.is_nothing() => {}
+                Role::Query if answer.is_nil_or_absent() => {}
                 Role::Query => {
                     let needs_interpretation = answer.as_int().is_none_or(|n| n <= 0)
                         || transcript.dialect.has_declared_answers();
@@ -142,7 +142,7 @@ impl ResponseMeanings {
                     answers.record_echo()
                 }
                 _ if is_number
-                    || answer.is_nothing()
+                    || answer.is_nil_or_absent()
                     || !written_values.values.contains(&answer) =>
                 {
                     answers.record(answer, transcript)
@@ -219,9 +219,9 @@ impl ResponseMeanings {
             .filter(|pair| pair.role == Role::Update && pair.completion.kind == Some(Kind::Ok));
         updates.find_map(|pair| {
             let answer = splitter.answer(&pair, splitter.key(&pair).unwrap_or(Cell::ABSENT));
-            if answer.is_nothing()
+            if answer.is_nil_or_absent()
                 || splitter.is_echo(&pair, answer)
-                || splitter.argument(&pair).is_nothing()
+                || splitter.argument(&pair).is_nil_or_absent()
             {
                 return None;
             }
@@ -375,7 +375,8 @@ impl ResponseMeanings {
             let (result, meaning) = match response {
                 QueryResponse::Value(value) => {
                     let number = value.as_int().and_then(Cell::int);
-                    let cell = number.unwrap_or_else(|| transcript.to_mut().cells.cell(&value));
+                    let cell =
+                        number.unwrap_or_else(|| transcript.to_mut().cells.store_value(&value));
                     (Some(cell), "the number that it shows")
                 }
                 QueryResponse::NotFound => (Some(Cell::NIL), "no value"),
@@ -439,7 +440,7 @@ impl WrittenValues {
             {
                 written_values.has_strings |= cells.as_name(*value).is_some();
                 written_values.has_maps |= cells
-                    .as_other(*value)
+                    .as_full_value(*value)
                     .is_some_and(|value| value.as_map().is_some());
                 written_values.has_lists |= cells.as_seq(*value).is_some();
                 written_values.values.insert(*value);

@@ -122,7 +122,7 @@ pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliO
         let listed_steps = steps.filter_map(|step| {
             step.as_seq()
                 .and_then(<[Value]>::first)
-                .or(step.fields("f op type action").next())
+                .or(step.field_values("f op type action").next())
         });
         names.extend(
             listed_steps
@@ -290,7 +290,7 @@ fn extract_steps(
 
 /// Converts a step to `[:r k v]` or `[:w k v]`. Returns `None` if the value is not a step.
 fn canonical_step(step: &Value, write_name: &str) -> Option<Value> {
-    let field = |names| step.fields(names).next();
+    let field = |names| step.field_values(names).next();
     let (function, key, value) = match step.as_seq() {
         Some([function, key, value]) => (function, key, Some(value)),
         Some([function, key]) => (function, key, None),

@@ -59,9 +59,9 @@ const KEYED_SHAPES: [Shape; 3] = [Shape::Pair, Shape::Nested, Shape::Triple];
 impl Shape {
     fn classify(value: Cell, cells: &Cells) -> Shape {
         match cells.as_seq(value) {
-            _ if value.is_nothing() => Shape::Nothing,
+            _ if value.is_nil_or_absent() => Shape::Nothing,
             Some([_]) => Shape::OnlyKey,
-            Some([_, second]) if second.is_nothing() => Shape::OnlyKey,
+            Some([_, second]) if second.is_nil_or_absent() => Shape::OnlyKey,
             Some([_, second]) if cells.as_seq(*second).is_some_and(|inner| inner.len() == 2) => {
                 Shape::Nested
             }
@@ -103,7 +103,7 @@ impl Conventions {
         let (cells, functions) = (&transcript.cells, paired_operations.functions);
         let mut stats = vec![FunctionStats::default(); functions.len()];
         let mut is_jepsen_style = !functions.iter().any(Function::is_removal);
-        let is_number = |cell: &Cell| cell.is_nothing() || cell.as_int().is_some();
+        let is_number = |cell: &Cell| cell.is_nil_or_absent() || cell.as_int().is_some();
         for pair in paired_operations.pairs(transcript) {
             let stats = &mut stats[pair.function];
             let is_value_a_response = pair.is_value_a_response(transcript);
@@ -225,8 +225,8 @@ fn are_labels_keys(
     let name = pairs()
         .next()
         .and_then(|first| transcript.field_name_for(first.invocation, Field::Label));
-    let Some(name) =
-        name.filter(|_| !labels().any(Cell::is_nothing) && !labels().is_sorted_by(|a, b| a == b))
+    let Some(name) = name
+        .filter(|_| !labels().any(Cell::is_nil_or_absent) && !labels().is_sorted_by(|a, b| a == b))
     else {
         return false;
     };
@@ -373,7 +373,7 @@ fn infer_returned_total(
         let argument = as_number(pair.invocation.value);
         let is_subtraction = function.name == "subtract";
         let delta = argument.unwrap_or(1) * if is_subtraction { -1 } else { 1 };
-        let recorded_name = transcript.cells.interned(pair.invocation.function);
+        let recorded_name = transcript.cells.interned_text(pair.invocation.function);
         answer_count += 1;
         has_non_echo_answer |= argument != Some(sum)
             || !transcript

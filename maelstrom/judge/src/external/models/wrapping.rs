@@ -88,7 +88,7 @@ pub(super) fn unwrap_arguments(
                         ));
                     }
                     let inner = wrapping.unwrap_value(&value, has_keys, transcript);
-                    inner.map_or(cell, |inner| transcript.cells.cell(&inner))
+                    inner.map_or(cell, |inner| transcript.cells.store_value(&inner))
                 });
                 transcript.entries[position as usize].value = *inner;
             }
@@ -231,7 +231,7 @@ impl Wrapping {
 
 fn as_map_value(cell: Cell, cells: &Cells) -> Option<&Value> {
     cells
-        .as_other(cell)
+        .as_full_value(cell)
         .filter(|value| value.as_map().is_some())
 }
 

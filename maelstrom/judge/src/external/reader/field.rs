@@ -1,7 +1,7 @@
 //! The meanings that the fields of an entry can have.
 
 use super::Dialect;
-use crate::edn::{Cells, look_up, plain};
+use crate::edn::{Cells, look_up, normalize_name};
 
 /// The meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -86,7 +86,7 @@ pub(super) struct ResolvedField {
 impl ResolvedField {
     /// Looks up an interned field name in the dialect.
     pub fn new(name: u32, dialect: &Dialect, cells: &Cells) -> ResolvedField {
-        let text = cells.interned(name);
+        let text = cells.interned_text(name);
         let meaning = dialect.field_meaning(text);
         let field = meaning.map_or(Field::Other, |meaning| meaning.field);
         let is_time = matches!(
@@ -132,6 +132,6 @@ pub(super) fn split_words(name: &str) -> Vec<String> {
 
 /// Returns whether a function name denotes a compare-and-set.
 pub(super) fn is_cas(function: &str) -> bool {
-    let name = plain(function);
+    let name = normalize_name(function);
     name == "cas" || name.starts_with("compare")
 }

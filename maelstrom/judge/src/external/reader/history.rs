@@ -43,12 +43,13 @@ impl Transcript {
         let has_numeric_keys = self.is_json && self.has_numeric_log_keys();
         let mut history = History::default();
         for entry in &self.entries {
-            let f = function_name(self.cells.interned(entry.function));
+            let f = function_name(self.cells.interned_text(entry.function));
             // If the file has a separate answer field, `apply_answers` has swapped that field with
             // `value`, so the answer field now holds the original `value`.
             let answer_field = self.field_value(entry, Field::Answer);
-            let has_separate_answer =
-                !uses_answers && !answer_field.is_nothing() && entry.kind != Some(Kind::Invoke);
+            let has_separate_answer = !uses_answers
+                && !answer_field.is_nil_or_absent()
+                && entry.kind != Some(Kind::Invoke);
             let mut value = self.cells.value(if has_separate_answer {
                 answer_field
             } else {
@@ -67,7 +68,7 @@ impl Transcript {
                     Field::Answer if uses_answers || entry.kind != Some(Kind::Invoke) => continue,
                     _ => self.cells.value(field.value),
                 };
-                match &**self.cells.interned(field.name) {
+                match &**self.cells.interned_text(field.name) {
                     "error" => operation.error = Some(Box::new(value)),
                     "exception" => operation.exception = Some(Box::new(value)),
                     name => operation.extra.push((Cow::Owned(name.to_owned()), value)),
@@ -107,16 +108,16 @@ impl Transcript {
                 } else {
                     Field::Ignored
                 },
-                ..ResolvedField::new(cells.text(name), &Dialect::default(), cells)
+                ..ResolvedField::new(cells.intern_text(name), &Dialect::default(), cells)
             };
-            (resolved_field, cells.cell(value))
+            (resolved_field, cells.store_value(value))
         });
         let extra: Vec<_> = extra.collect();
         let entry = Entry {
             process: client.unwrap_or(Cell::NIL),
-            value: cells.cell(&operation.value),
+            value: cells.store_value(&operation.value),
             timestamp: Timestamp::from_nanos(operation.time.as_nanos() as u64),
-            function: cells.text(&operation.f),
+            function: cells.intern_text(&operation.f),
             index: operation.index as u32,
             line: 0,
             extra: self.push_extra_fields(extra.into_iter()),
@@ -170,9 +171,9 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
         if let Some((name, rest)) = step.as_seq().and_then(<[Value]>::split_first) {
             return Some(Value::vector([rename(name)?].iter().chain(rest).cloned()));
         }
-        let name = rename(step.fields("f op type action").next()?)?;
+        let name = rename(step.field_values("f op type action").next()?)?;
         let [key, value] =
-            ["key k", "value v val result"].map(|names| step.fields(names).next().cloned());
+            ["key k", "value v val result"].map(|names| step.field_values(names).next().cloned());
         Some(Value::vector([name, key?, value.unwrap_or_default()]))
     };
     Value::vector(

@@ -184,7 +184,7 @@ impl Transcript {
     pub(crate) fn field_name_for(&self, entry: &Entry, field: Field) -> Option<&str> {
         Some(
             self.cells
-                .interned(self.extra[self.field_position(entry, field)?].name),
+                .interned_text(self.extra[self.field_position(entry, field)?].name),
         )
     }
 

@@ -90,7 +90,7 @@ impl RawTime {
         {
             return Some(RawTime { number, unit });
         }
-        let integer_field = |names| Some(i128::from(value.fields(names).next()?.as_int()?));
+        let integer_field = |names| Some(i128::from(value.field_values(names).next()?.as_int()?));
         let from_seconds_and_nanos = || {
             let seconds = integer_field("secs seconds secs_since_epoch")?;
             Some(

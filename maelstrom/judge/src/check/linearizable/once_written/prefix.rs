@@ -41,9 +41,9 @@ impl<'a> Prefix<'a> {
         };
         for call in 0..writes.calls.len() {
             if prefix.returned(call).is_some()
-                && let Some(value) = prefix.op(call).needs()
+                && let Some(value) = prefix.op(call).required_value()
             {
-                if prefix.op(call).sets().is_none() {
+                if prefix.op(call).written_value().is_none() {
                     prefix.add_read(value, call);
                 }
                 prefix.mark_needed(value, call)?;
@@ -54,7 +54,7 @@ impl<'a> Prefix<'a> {
                 continue;
             };
             prefix.set_count += 1;
-            if let Some(replaced) = prefix.op(setter).needs() {
+            if let Some(replaced) = prefix.op(setter).required_value() {
                 let slot = &mut prefix.values[replaced as usize].replaced_by;
                 if let Some(other) = slot.replace(setter as u32) {
                     let both = [other as usize, setter];
@@ -109,7 +109,7 @@ impl<'a> Prefix<'a> {
             let Some(setter) = setter.filter(|&setter| self.invoked(setter) < self.end) else {
                 return Err(self.conflict(Reason::NeverSet(call), &[call]));
             };
-            match self.op(setter).needs() {
+            match self.op(setter).required_value() {
                 Some(replaced) if self.returned(setter).is_none() => {
                     (value, call) = (replaced, setter)
                 }
@@ -130,7 +130,7 @@ impl<'a> Prefix<'a> {
     fn values_from(&self, first: Symbol) -> impl Iterator<Item = Symbol> + '_ {
         std::iter::successors(Some(first), |&value| {
             let next = self.values[value as usize].replaced_by?;
-            self.op(next as usize).sets()
+            self.op(next as usize).written_value()
         })
     }
 
@@ -150,7 +150,7 @@ impl<'a> Prefix<'a> {
         }
         for value in 0..self.values.len() as Symbol {
             let setter = self.setter(value);
-            if setter.is_some_and(|setter| self.op(setter).needs().is_none()) {
+            if setter.is_some_and(|setter| self.op(setter).required_value().is_none()) {
                 blocks.push(self.build_block(value, &mut placed_count)?);
             }
         }
@@ -271,7 +271,7 @@ impl<'a> Prefix<'a> {
             cycle.push(value);
             let replaced = self
                 .setter(value)
-                .and_then(|setter| self.op(setter).needs());
+                .and_then(|setter| self.op(setter).required_value());
             value = replaced.expect("a value that is written begins a block");
         }
         let start = cycle.iter().position(|&other| other == value);
@@ -291,7 +291,7 @@ impl<'a> Prefix<'a> {
             let mut next = Some(call);
             while let Some(call) = next.filter(|&call| involved_calls.insert(call)) {
                 let is_unanswered = self.returned(call).is_none();
-                let value = self.op(call).sets().filter(|_| is_unanswered);
+                let value = self.op(call).written_value().filter(|_| is_unanswered);
                 next = value.and_then(|value| self.witness(value));
             }
         }
@@ -314,9 +314,10 @@ impl<'a> Prefix<'a> {
             return Some(call as usize);
         }
         let calls = 0..self.writes.calls.len();
-        let mut dependent_calls = calls.filter(|&call| self.op(call).needs() == Some(value));
+        let mut dependent_calls =
+            calls.filter(|&call| self.op(call).required_value() == Some(value));
         dependent_calls.find(|&call| {
-            let sets = self.op(call).sets();
+            let sets = self.op(call).written_value();
             self.returned(call).is_some()
                 || sets.is_some_and(|value| self.values[value as usize].is_needed)
         })
@@ -335,12 +336,12 @@ impl<'a> Prefix<'a> {
             .for_each(|(value, position)| positions[value as usize] = position);
         let placed = (0..self.writes.calls.len()).filter_map(|call| {
             let op = self.op(call);
-            match op.sets() {
+            match op.written_value() {
                 Some(value) if self.setter(value).is_some() => {
                     Some((positions[value as usize], false, call))
                 }
                 None if self.returned(call).is_some() => {
-                    Some((positions[op.needs()? as usize], true, call))
+                    Some((positions[op.required_value()? as usize], true, call))
                 }
                 _ => None,
             }

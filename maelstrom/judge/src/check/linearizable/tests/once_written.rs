@@ -28,7 +28,7 @@ fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
             _ => (RegisterOp::Write(next), next),
         };
         next += Symbol::from(to == next);
-        let is_lost = rng.random_bool(0.1) && op.sets().is_some();
+        let is_lost = rng.random_bool(0.1) && op.written_value().is_some();
         state = if is_lost { state } else { to };
         // No two events have the same time.
         let timestamp = |time: usize, end: usize| (time * 10 + index) * 2 + end;
@@ -118,7 +118,7 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
     let is_written = |value| {
         conflict_calls
             .iter()
-            .any(|call| call.op.sets() == Some(value))
+            .any(|call| call.op.written_value() == Some(value))
     };
     // If a `cas` replaces a value whose writer is not part of the conflict, treat the `cas` as a
     // write.

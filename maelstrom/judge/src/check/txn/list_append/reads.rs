@@ -8,8 +8,8 @@ use crate::check::txn::analysis::Anomalies;
 use crate::check::txn::anomaly::Anomaly;
 use crate::check::txn::explain::Example;
 use crate::check::txn::graph::Access;
-use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
-use crate::check::txn::words::{format_list, in_words};
+use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
+use crate::check::txn::words::{format_list, format_transaction};
 use crate::edn::Value;
 
 /// Adds all non-cycle anomalies to `anomalies`.
@@ -18,7 +18,7 @@ pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut An
         find_incompatible_orders(txns, key_index, key, anomalies);
         find_dirty_updates(txns, key_index, key, anomalies);
     }
-    for (node, txn) in txns.ok() {
+    for (node, txn) in txns.committed() {
         check_internal_consistency(txns, txn, anomalies);
         let reads = || {
             txn.reads().map(|(step, micro_op)| Read {
@@ -44,7 +44,7 @@ struct Read<'a, 'h> {
     txns: &'a Transactions<'h>,
     txn: &'a Transaction<'h>,
     access: Access,
-    micro_op: &'a Mop<'h>,
+    micro_op: &'a MicroOp<'h>,
     elements: &'h [Value],
 }
 
@@ -127,12 +127,12 @@ impl Read<'_, '_> {
             return;
         };
         let writer = &self.txns.all[append.node()];
-        if !writer.is_failed() && !writer.mops[append.step()].is_external {
+        if !writer.is_failed() && !writer.micro_ops[append.step()].is_external {
             anomalies.add(Anomaly::G1b, || {
                 let (op, index) = (writer.operation.to_edn(), writer.operation.index);
                 let reason = format_args!(
                     "operation {index} appended {last}, and appended more to the key: {}",
-                    in_words(&writer.operation.value),
+                    format_transaction(&writer.operation.value),
                 );
                 let extra_fields = vec![("writer", op), ("element", last.clone())];
                 self.build_example(extra_fields, reason)
@@ -181,7 +181,7 @@ fn check_internal_consistency<'h>(
         return;
     }
     let mut expected_lists: BTreeMap<Key, ExpectedList<'h>> = BTreeMap::new();
-    for micro_op in &txn.mops {
+    for micro_op in &txn.micro_ops {
         let expected_list = expected_lists.entry(micro_op.key).or_default();
         if !micro_op.is_read {
             expected_list.elements.push(micro_op.value);
@@ -265,9 +265,9 @@ fn find_dirty_updates(
                      operation {} appended {element} after it: {}",
                     failed.index,
                     list.elements[failed_position],
-                    in_words(&failed.value),
+                    format_transaction(&failed.value),
                     ok.index,
-                    in_words(&ok.value),
+                    format_transaction(&ok.value),
                 );
                 let values = list.elements[failed_position..=position].to_vec();
                 let txns_edn = [failed.to_edn(), ellipsis(), ok.to_edn()];

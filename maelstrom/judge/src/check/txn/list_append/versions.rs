@@ -171,7 +171,7 @@ impl<'h> Versions<'h> {
         let mut step_count = 0;
         for (node, txn) in txns.all.iter().enumerate() {
             starts.push(step_count);
-            step_count += txn.mops.len() as u32;
+            step_count += txn.micro_ops.len() as u32;
             for (step, micro_op) in txn.writes() {
                 let append = (micro_op.value, Access::new(node, step));
                 keys[micro_op.key as usize].appends.push(append);
@@ -197,7 +197,7 @@ impl<'h> Versions<'h> {
                 lengths[length_index(append)] = length
             });
         }
-        for (node, txn) in txns.ok() {
+        for (node, txn) in txns.committed() {
             for (step, micro_op) in txn.reads() {
                 let key = &mut keys[micro_op.key as usize];
                 let read = as_list(micro_op.value).expect("every read is a list");
@@ -276,7 +276,7 @@ impl<'h> Versions<'h> {
 fn find_incompatible_reads<'h>(txns: &Transactions<'h>, keys: &mut [ListVersions<'h>]) {
     let mut reads: BTreeMap<Key, Vec<(&'h [Value], Node)>> = BTreeMap::new();
     if keys.iter().any(|key| key.is_disputed) {
-        for (node, txn) in txns.ok() {
+        for (node, txn) in txns.committed() {
             for (_, micro_op) in txn
                 .reads()
                 .filter(|(_, micro_op)| keys[micro_op.key as usize].is_disputed)

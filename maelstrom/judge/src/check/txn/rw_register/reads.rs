@@ -6,8 +6,8 @@ use crate::check::txn::analysis::Anomalies;
 use crate::check::txn::anomaly::Anomaly;
 use crate::check::txn::explain::Example;
 use crate::check::txn::graph::Access;
-use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
-use crate::check::txn::words::in_words;
+use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
+use crate::check::txn::words::format_transaction;
 use crate::edn::Value;
 
 /// Adds all non-cycle anomalies to `anomalies`. Returns a remark if transactions read a value that
@@ -28,7 +28,7 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
         }
     }
     let (mut read_count, mut unwritten_reads) = (0, Vec::new());
-    for (node, txn) in txns.ok() {
+    for (node, txn) in txns.committed() {
         check_internal_consistency(txns, txn, anomalies);
         for (_, micro_op) in txn.reads().filter(|(_, micro_op)| !micro_op.value.is_nil()) {
             read_count += 1;
@@ -55,20 +55,23 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
 fn check_aborted_or_intermediate_read(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
-    micro_op: &Mop<'_>,
+    micro_op: &MicroOp<'_>,
     write: Access,
     anomalies: &mut Anomalies,
 ) {
     let writer = &txns.all[write.node()];
     let (anomaly, reason) = if writer.is_failed() {
         (Anomaly::G1a, "wrote that value and failed")
-    } else if !writer.mops[write.step()].is_external {
+    } else if !writer.micro_ops[write.step()].is_external {
         (Anomaly::G1b, "wrote that value and then overwrote it")
     } else {
         return;
     };
     anomalies.add(anomaly, || {
-        let (index, value) = (writer.operation.index, in_words(&writer.operation.value));
+        let (index, value) = (
+            writer.operation.index,
+            format_transaction(&writer.operation.value),
+        );
         let reason = format_args!("operation {index} {reason}: {value}");
         let extra_fields = vec![("writer", writer.operation.to_edn())];
         let read = (micro_op, micro_op.value.words());
@@ -85,7 +88,7 @@ fn check_internal_consistency(
     anomalies: &mut Anomalies,
 ) {
     let mut last_values: BTreeMap<Key, &Value> = BTreeMap::new();
-    for micro_op in &txn.mops {
+    for micro_op in &txn.micro_ops {
         let expected = last_values.insert(micro_op.key, micro_op.value);
         if let Some(expected) =
             expected.filter(|value| micro_op.is_read && *value != micro_op.value)

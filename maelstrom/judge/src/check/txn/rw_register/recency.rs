@@ -19,8 +19,8 @@ pub fn for_each_successor<'h>(
     // version that the transaction read or wrote.
     type Accesses<'h> = (Vec<(usize, Option<usize>)>, Vec<[&'h Value; 2]>);
     let mut registers: Vec<Accesses<'h>> = vec![Default::default(); txns.keys.len()];
-    for (_, txn) in txns.ok() {
-        let span = (txn.beginning().index, Some(txn.operation.index));
+    for (_, txn) in txns.committed() {
+        let span = (txn.start_entry().index, Some(txn.operation.index));
         for (_, micro_op) in external_reads(txn).chain(external_writes(txn)) {
             let (spans, versions) = &mut registers[micro_op.key as usize];
             match versions.last_mut().filter(|_| spans.last() == Some(&span)) {

@@ -9,20 +9,20 @@ use crate::check::txn::anomaly::Anomaly;
 use crate::check::txn::components::Components;
 use crate::check::txn::explain::Example;
 use crate::check::txn::graph::Access;
-use crate::check::txn::transaction::{Key, Mop, Transaction, Transactions};
+use crate::check::txn::transaction::{Key, MicroOp, Transaction, Transactions};
 use crate::edn::Value;
 
 /// Returns a transaction's external reads: its reads of keys that it had not accessed before.
 pub fn external_reads<'a, 'h>(
     txn: &'a Transaction<'h>,
-) -> impl Iterator<Item = (usize, &'a Mop<'h>)> {
+) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
     txn.reads().filter(|(_, read)| read.is_external)
 }
 
 /// Returns a transaction's external writes: its last write to each key.
 pub fn external_writes<'a, 'h>(
     txn: &'a Transaction<'h>,
-) -> impl Iterator<Item = (usize, &'a Mop<'h>)> {
+) -> impl Iterator<Item = (usize, &'a MicroOp<'h>)> {
     txn.writes().filter(|(_, write)| write.is_external)
 }
 
@@ -63,7 +63,7 @@ impl<'h> Versions<'h> {
         anomalies: &mut Anomalies,
     ) -> Versions<'h> {
         let mut registers = vec![Register::default(); txns.keys.len()];
-        for (node, txn) in txns.ok() {
+        for (node, txn) in txns.committed() {
             for (step, read) in external_reads(txn) {
                 let readers = &mut registers[read.key as usize].readers;
                 readers.push((read.value, Access::new(node, step)));

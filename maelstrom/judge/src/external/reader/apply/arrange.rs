@@ -35,7 +35,7 @@ impl Transcript {
         self.normalize_case();
         self.fill_in_functions_and_values()?;
         if self.dialect.has_operation_mappings() {
-            let ignored_function = self.cells.text("ignore");
+            let ignored_function = self.cells.intern_text("ignore");
             self.entries
                 .retain(|entry| entry.function != ignored_function);
         }
@@ -120,7 +120,7 @@ impl Transcript {
         if !self.entries.iter().any(lacks_function_or_value) {
             return Ok(());
         }
-        let txn_function = self.cells.text("txn");
+        let txn_function = self.cells.intern_text("txn");
         let (counterparts, _) = self.pairs();
         for (position, counterpart) in counterparts.iter().enumerate() {
             let entry = self.entries[position];
@@ -158,7 +158,7 @@ impl Transcript {
         let is_step = |step: &Cell| match self.cells.as_seq(*step) {
             None => self
                 .cells
-                .as_other(*step)
+                .as_full_value(*step)
                 .is_some_and(|step| step.as_map().is_some()),
             Some([function, _, _]) => {
                 let name = self.cells.as_name(*function).map(str::to_lowercase);
@@ -180,8 +180,8 @@ impl Transcript {
         let functions = self.function_cache.iter().map(|(_, function)| *function);
         let functions: BTreeSet<u32> = functions.collect();
         for &function in &functions {
-            let name = self.cells.interned(function).clone();
-            let lowercase_function = self.cells.text(&name.to_lowercase());
+            let name = self.cells.interned_text(function).clone();
+            let lowercase_function = self.cells.intern_text(&name.to_lowercase());
             let is_uppercase = !name.contains(char::is_lowercase);
             if lowercase_function != function
                 && (is_uppercase || functions.contains(&lowercase_function))

@@ -109,7 +109,7 @@ impl DraftEntry {
         if transcript.dialect.has_operation_mappings()
             || transcript
                 .cells
-                .as_other(self.get(Field::Function))
+                .as_full_value(self.get(Field::Function))
                 .is_some()
         {
             self.rename_operation(transcript);
@@ -271,7 +271,7 @@ impl DraftEntry {
             },
             function,
         );
-        let Some(content) = content.map(|content| transcript.cells.cell(content)) else {
+        let Some(content) = content.map(|content| transcript.cells.store_value(content)) else {
             return;
         };
         let fields = transcript.resolve_map_fields(content);
@@ -330,7 +330,7 @@ impl DraftEntry {
         let parts: Vec<Cell> = parts.into_iter().map(|(_, value)| value).collect();
         self.set(
             self.resolved_field(Field::Key),
-            cells.sequence(&parts, true),
+            cells.store_sequence(&parts, true),
         );
     }
 
@@ -342,7 +342,7 @@ impl DraftEntry {
         let to = match self.get(Field::Replacement) {
             _ if from.is_absent() => Cell::ABSENT,
             Cell::ABSENT if cells.as_seq(value).is_none() && is_cas() => value,
-            to if value.is_nothing() && is_cas() => to,
+            to if value.is_nil_or_absent() && is_cas() => to,
             _ => Cell::ABSENT,
         };
         if to.is_absent() {
@@ -350,7 +350,7 @@ impl DraftEntry {
         }
         self.take_field(Field::Expected);
         self.take_field(Field::Replacement);
-        cells.sequence(&[from, to], true)
+        cells.store_sequence(&[from, to], true)
     }
 
     /// Records a map that is not an operation, and the path to any operations that may be nested in it.
@@ -362,7 +362,7 @@ impl DraftEntry {
                     let path = path_to_entries(&transcript.cells.value(*cell))?;
                     Some(format!(
                         ".{}{path}",
-                        transcript.cells.interned(resolved_field.name)
+                        transcript.cells.interned_text(resolved_field.name)
                     ))
                 });
         }
@@ -372,11 +372,15 @@ impl DraftEntry {
 impl Transcript {
     /// Returns the fields of a map.
     fn resolve_map_fields(&mut self, cell: Cell) -> Vec<(ResolvedField, Cell)> {
-        let map = self.cells.as_other(cell).and_then(Value::as_map).cloned();
+        let map = self
+            .cells
+            .as_full_value(cell)
+            .and_then(Value::as_map)
+            .cloned();
         let fields = map.iter().flatten().filter_map(|(key, value)| {
-            let name = self.cells.text(key.as_name()?);
+            let name = self.cells.intern_text(key.as_name()?);
             let resolved_field = ResolvedField::new(name, &self.dialect, &self.cells);
-            Some((resolved_field, self.cells.cell(value)))
+            Some((resolved_field, self.cells.store_value(value)))
         });
         fields.collect()
     }
@@ -391,11 +395,11 @@ impl Transcript {
             return *interned_name;
         }
         let name = match self.cells.as_name(cell) {
-            _ if cell.is_nothing() => String::new(),
+            _ if cell.is_nil_or_absent() => String::new(),
             Some(name) => name.trim().trim_start_matches(':').to_owned(),
             None => self.cells.value(cell).to_string(),
         };
-        let interned_name = self.cells.text(&name);
+        let interned_name = self.cells.intern_text(&name);
         if self.function_cache.len() < 32 {
             self.function_cache.push((cell, interned_name));
         }
@@ -406,7 +410,7 @@ impl Transcript {
 /// Converts a record such as `#jepsen.independent.Tuple[5 1]` to a plain key-value pair, which is
 /// the form that other versions of Jepsen write.
 fn without_record_tag(cell: Cell, cells: &mut Cells) -> Cell {
-    let Some(Value::Tagged(tagged)) = cells.as_other(cell) else {
+    let Some(Value::Tagged(tagged)) = cells.as_full_value(cell) else {
         return cell;
     };
     let inner = &tagged.1;
@@ -417,5 +421,5 @@ fn without_record_tag(cell: Cell, cells: &mut Cells) -> Cell {
         _ if inner.as_seq().is_some() => inner.clone(),
         _ => return cell,
     };
-    cells.cell(&pair)
+    cells.store_value(&pair)
 }

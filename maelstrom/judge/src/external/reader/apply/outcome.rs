@@ -93,7 +93,7 @@ impl Transcript {
                 continue;
             }
             let is_status =
-                || (self.dialect).is_answer_a_status(self.cells.interned(entry.function));
+                || (self.dialect).is_answer_a_status(self.cells.interned_text(entry.function));
             if *is_status_cache
                 .entry(entry.function)
                 .or_insert_with(is_status)
@@ -149,7 +149,7 @@ impl Transcript {
                 .filter(|_| !stats.has_ok && stats.completion_count > 2)
             {
                 let [function, flag_name] =
-                    [function, flag_name].map(|name| self.cells.interned(name));
+                    [function, flag_name].map(|name| self.cells.interned_text(name));
                 let ignore = option("field", "ignore", flag_name);
                 self.notes.push(format!(
                     "according to the field {flag_name:?}, no {function} succeeded; if it is not a success flag, use \

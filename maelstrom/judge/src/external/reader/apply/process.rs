@@ -123,7 +123,7 @@ impl Transcript {
 
     fn recorded_process(&self, entry: &Entry) -> Result<RecordedProcess> {
         let cell = entry.process;
-        if cell.is_nothing() {
+        if cell.is_nil_or_absent() {
             return Ok(RecordedProcess::Missing);
         }
         if let Some(number) = self.cells.as_integer(cell) {
@@ -158,7 +158,7 @@ impl Transcript {
         let mut next_client = 0;
         for position in 0..self.entries.len() {
             let entry = self.entries[position];
-            let number = if !entry.process.is_nothing() {
+            let number = if !entry.process.is_nil_or_absent() {
                 None
             } else if entry.kind == Some(Kind::Invoke) || self.lacks_invocations {
                 open_invocations.push((next_client, entry));
@@ -195,7 +195,7 @@ impl Transcript {
             return completion.operation_id == invocation.operation_id;
         }
         let [completion_function, invocation_function] =
-            [completion, invocation].map(|entry| self.cells.interned(entry.function));
+            [completion, invocation].map(|entry| self.cells.interned_text(entry.function));
         (completion.function == 0 || completion_function.eq_ignore_ascii_case(invocation_function))
             && self.is_compatible_response(completion.value, invocation.value)
     }
@@ -204,7 +204,7 @@ impl Transcript {
     /// value `argument`.
     fn is_compatible_response(&self, answer: Cell, argument: Cell) -> bool {
         match (self.cells.as_seq(answer), self.cells.as_seq(argument)) {
-            _ if argument.is_nothing() || answer.is_nothing() => true,
+            _ if argument.is_nil_or_absent() || answer.is_nil_or_absent() => true,
             (Some(answer), Some(argument)) if answer.len() == argument.len() => {
                 let mut parts = answer.iter().zip(argument);
                 parts.all(|(answer, argument)| self.is_compatible_response(*answer, *argument))

@@ -173,7 +173,7 @@ impl ResponseClassifier {
             return match (answer.as_int(), self.numeric_range) {
                 // Do not treat `nil` as success if other operations got an explicit confirmation,
                 // because `nil` may then be a rejection.
-                _ if answer.is_nothing() => (self.payload == Payload::Any
+                _ if answer.is_nil_or_absent() => (self.payload == Payload::Any
                     || !self.may_have_success)
                     .then_some(AnswerKind::Success),
                 (Some(number), Some((.., true))) => {
@@ -256,7 +256,7 @@ impl ResponseClassifier {
         ignores_nil: bool,
     ) -> Option<String> {
         let is_unknown = |answer: &Cell| {
-            self.meaning(*answer).is_none() && !(ignores_nil && answer.is_nothing())
+            self.meaning(*answer).is_none() && !(ignores_nil && answer.is_nil_or_absent())
         };
         // If 0 is one of several unknown codes, ask about the other codes first.
         let answer = self

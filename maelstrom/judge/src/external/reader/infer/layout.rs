@@ -8,7 +8,7 @@ use crate::external::reader::parse::Table;
 
 /// Returns the names that were inferred to have this meaning, highest rank first.
 fn names_with_inferred_meaning(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
-    let meaning = |name: &u32| dialect.field_meaning(table.cells.interned(*name));
+    let meaning = |name: &u32| dialect.field_meaning(table.cells.interned_text(*name));
     let mut names = table.names();
     names.retain(|name| {
         meaning(name).is_some_and(|meaning| meaning.field == field && meaning.rank < Rank::Declared)
@@ -30,7 +30,7 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
             candidate == *name && is_operation(&shapes[shape])
         });
         values.into_iter().all(|value| {
-            value.is_nothing()
+            value.is_nil_or_absent()
                 || recognize_entry_type(table, value).is_some()
                 || dialect.entry_kind(&table.cells.value(value)).is_some()
         })
@@ -63,9 +63,9 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
         }),
     };
     if is_operation_field {
-        dialect.revise_field(table.cells.interned(name), Field::Function);
+        dialect.revise_field(table.cells.interned_text(name), Field::Function);
         if let Some(other_name) = function_name {
-            dialect.revise_field(table.cells.interned(other_name), Field::Kind);
+            dialect.revise_field(table.cells.interned_text(other_name), Field::Kind);
         }
     }
 }
@@ -79,7 +79,7 @@ pub(super) fn revise_end_fields(table: &Table, dialect: &mut Dialect) {
         return;
     }
     for name in names_with_inferred_meaning(table, dialect, Field::End) {
-        let name = table.cells.interned(name);
+        let name = table.cells.interned_text(name);
         let is_answer = name.eq_ignore_ascii_case("return");
         dialect.revise_field(
             name,

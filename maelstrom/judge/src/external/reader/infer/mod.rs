@@ -49,7 +49,7 @@ const TYPES: [(Kind, &str); 4] = [
 pub(super) fn infer_dialect(table: &Table, user_dialect: &Dialect) -> Dialect {
     let mut dialect = user_dialect.clone();
     for name in table.names() {
-        infer_field(table.cells.interned(name), &mut dialect);
+        infer_field(table.cells.interned_text(name), &mut dialect);
     }
     layout::infer_operation_field(table, &mut dialect);
     infer_nested_request_fields(table, &mut dialect);
@@ -69,7 +69,7 @@ fn infer_field(name: &str, dialect: &mut Dialect) {
 fn shape_meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
     let field = |name: &u32| {
         dialect
-            .field(table.cells.interned(*name))
+            .field(table.cells.interned_text(*name))
             .unwrap_or(Field::Other)
     };
     table
@@ -88,7 +88,7 @@ fn distinct_values(
 ) -> Vec<Cell> {
     let shapes = shape_meanings(table, dialect);
     distinct_values_by_name(table, |shape, name| {
-        let field = dialect.field(table.cells.interned(name));
+        let field = dialect.field(table.cells.interned_text(name));
         select(field.unwrap_or(Field::Other), &shapes[shape])
     })
 }
@@ -123,7 +123,7 @@ fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -
 /// Infers the meanings of the fields inside requests such as `{"input": {"op": "put"}}` and
 /// `{"op": {"Insert": {"key": 1}}}`.
 fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
-    if !table.cells.has_others() {
+    if !table.cells.has_full_values() {
         return;
     }
     let may_be_request = |field, shape: &[Field]| {
@@ -131,7 +131,7 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
     };
     let mut names = BTreeSet::new();
     for cell in distinct_values(table, dialect, may_be_request) {
-        let Some(map) = table.cells.as_other(cell).and_then(Value::as_map) else {
+        let Some(map) = table.cells.as_full_value(cell).and_then(Value::as_map) else {
             continue;
         };
         let variant = map.iter().next().filter(|_| map.len() == 1);

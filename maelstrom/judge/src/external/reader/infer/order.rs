@@ -59,8 +59,11 @@ impl Transcript {
             self.keep_file_order("times");
         } else {
             self.dialect.infer_order(Order::Time, self.has_indices());
-            let ignore_option =
-                option("field", "ignore", self.cells.interned(self.time_field_name));
+            let ignore_option = option(
+                "field",
+                "ignore",
+                self.cells.interned_text(self.time_field_name),
+            );
             self.notes.extend((!is_concatenated).then(|| {
                 format!(
                     "the entries were put into the order of their times; if the clocks of clients differ and the \

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use foldhash::HashMap;
 
 use super::answers::{Payload, ResponseClassifier, error_note, unknown_response_message};
-use crate::edn::{Cell, Value, plain};
+use crate::edn::{Cell, Value, normalize_name};
 use crate::external::reader::answer::{AnswerKind, OutcomeSignal, mentioned_outcome};
 use crate::external::reader::apply::outcome::OutcomeSignals;
 use crate::external::reader::field::{Field, is_cas};
@@ -54,12 +54,12 @@ impl Transcript {
             } else {
                 !self.cells.are_equal(entry.value, invocation.value)
             };
-            summary.has_result_in_value |= may_be_result && !entry.value.is_nothing();
-            if is_single_entry && !summary.has_result_in_answer && !answer.is_nothing() {
+            summary.has_result_in_value |= may_be_result && !entry.value.is_nil_or_absent();
+            if is_single_entry && !summary.has_result_in_answer && !answer.is_nil_or_absent() {
                 summary.has_result_in_answer =
                     !*is_status_word_cache.entry(answer).or_insert_with(|| {
                         let word = self.cells.as_name(answer).filter(|word| word.len() > 1);
-                        let scope = self.cells.interned(summary.name.unwrap_or_default());
+                        let scope = self.cells.interned_text(summary.name.unwrap_or_default());
                         word.is_some_and(|word| {
                             self.answer_kind_in(scope, &word.into()).is_some()
                                 || mentioned_outcome(word).is_some()
@@ -73,7 +73,7 @@ impl Transcript {
                 .filter(|_| summary.has_result_in_value && !summary.has_result_in_answer)
             {
                 let [function, name] =
-                    [function, name].map(|interned_name| self.cells.interned(interned_name));
+                    [function, name].map(|interned_name| self.cells.interned_text(interned_name));
                 self.dialect.infer_status_in_answer(function, name);
             }
         }
@@ -103,7 +103,7 @@ impl Transcript {
                     continue;
                 }
                 let (name, value) = (
-                    self.cells.interned(field.name),
+                    self.cells.interned_text(field.name),
                     self.cells.value(field.value),
                 );
                 let signal = if field.field == Field::Status {
@@ -171,13 +171,13 @@ impl Transcript {
         for entry in self.entries.iter().filter(|entry| entry.has_returned()) {
             let fields = self.extra_fields(entry);
             for field in fields.filter(|field| field.field == Field::Status) {
-                if field.value.is_nothing() {
+                if field.value.is_nil_or_absent() {
                     nil_statuses.insert((field.name, entry.function));
                     continue;
                 }
                 let status = statuses.entry(field.name).or_insert_with(|| StatusField {
                     answers: ResponseClassifier::new(
-                        self.cells.interned(field.name),
+                        self.cells.interned_text(field.name),
                         Payload::StatusOnly,
                     ),
                     functions: BTreeSet::new(),
@@ -189,7 +189,7 @@ impl Transcript {
         for (name, function) in nil_statuses {
             // Always record a `nil` status for a compare-and-set. A compare-and-set can be
             // rejected, so `nil` does not prove success if other operations have a status.
-            let may_be_rejected = is_cas(self.cells.interned(function));
+            let may_be_rejected = is_cas(self.cells.interned_text(function));
             if let Some(status) = statuses
                 .get_mut(&name)
                 .filter(|status| may_be_rejected || status.functions.contains(&function))
@@ -206,7 +206,7 @@ impl Transcript {
     fn conditional_functions(&self) -> BTreeSet<u32> {
         let (mut seen, mut functions) = (BTreeSet::new(), BTreeSet::new());
         let has_conditional_name = |function| {
-            let name = plain(self.cells.interned(function));
+            let name = normalize_name(self.cells.interned_text(function));
             let name_contains_any = |words: &[&str]| words.iter().any(|word| name.contains(word));
             is_cas(&name)
                 || name_contains_any(&["acquire", "lock"])

@@ -45,7 +45,7 @@ impl Transcript {
                     self.field_value_by_name(entry, name),
                     self.extra[position].value,
                 ];
-                let key = copy.cells.sequence(&parts, true);
+                let key = copy.cells.store_sequence(&parts, true);
                 let fields = copy.extra[entry.extra as usize..].iter_mut();
                 for field in fields.take_while(|field| field.first == entry.extra) {
                     if field.field == Field::Key {
@@ -55,7 +55,7 @@ impl Transcript {
             }
         }
         if meaning == Field::Key {
-            copy.dialect.set_key(self.cells.interned(name));
+            copy.dialect.set_key(self.cells.interned_text(name));
         }
         for (entry, original) in copy.entries.iter_mut().zip(&self.entries) {
             let holds_value = meaning == Field::Value
@@ -109,7 +109,7 @@ impl Transcript {
         };
         let mut pairs = names().flat_map(|start| names().map(move |end| [start, end]));
         if let Some(field_pair) = pairs.find(are_start_and_end) {
-            let [start_name, end_name] = field_pair.map(|name| self.cells.interned(name));
+            let [start_name, end_name] = field_pair.map(|name| self.cells.interned_text(name));
             let [start, end] = [
                 option("field", "start", start_name),
                 option("field", "end", end_name),
@@ -167,7 +167,7 @@ impl Transcript {
         };
         let name = self
             .cells
-            .interned(self.unknown_fields().into_iter().find(is_time)?);
+            .interned_text(self.unknown_fields().into_iter().find(is_time)?);
         let [time, ignore] = ["time", "ignore"].map(|meaning| option("field", meaning, name));
         Some(format!(
             "the file lists its operations one after the other, and {name:?} may show that they overlapped. If it is \

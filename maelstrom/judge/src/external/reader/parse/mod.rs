@@ -111,7 +111,7 @@ impl Table {
         let shapes: Vec<u32> = (rest.shapes.iter())
             .map(|names| {
                 self.intern_shape(&Vec::from_iter(
-                    names.iter().map(|name| remapping.text(*name)),
+                    names.iter().map(|name| remapping.remap_text_id(*name)),
                 ))
             })
             .collect();
@@ -120,7 +120,7 @@ impl Table {
                 (*line, *shape) = (*line + line_offset, shapes[*shape as usize]);
             }
             for value in &mut block.values {
-                *value = remapping.cell(*value);
+                *value = remapping.remap_cell(*value);
             }
             self.blocks.push(block);
         }

@@ -8,7 +8,7 @@
 
 use foldhash::HashMap;
 
-use crate::edn::{Cell, Cells, Notation, ParseError, Place, Reader};
+use crate::edn::{Cell, Cells, Notation, ParseError, Reader, TextPosition};
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::infer::names::classify_field_name;
 
@@ -45,10 +45,16 @@ pub(super) struct Fields {
 
 /// The position of a scanner, and whether the scanner is inside a wrapper document such as
 /// `{"events": [{…}, …], …}`.
-pub(super) type Position = (Place, bool);
+pub(super) type Position = (TextPosition, bool);
 
 /// The beginning of a text.
-pub(super) const START_POSITION: Position = (Place { at: 0, line: 1 }, false);
+pub(super) const START_POSITION: Position = (
+    TextPosition {
+        byte_offset: 0,
+        line: 1,
+    },
+    false,
+);
 
 /// Reads entries one at a time.
 pub(super) struct Scanner<'t> {
@@ -69,7 +75,7 @@ impl<'t> Scanner<'t> {
     }
 
     pub fn position(&self) -> Position {
-        (self.reader.place, self.is_in_document)
+        (self.reader.position, self.is_in_document)
     }
 
     /// Skips the text between entries: enclosing brackets, comments, record tags, and Markdown code
@@ -87,11 +93,11 @@ impl<'t> Scanner<'t> {
             match byte {
                 _ if is_comment => self.reader.skip_line(),
                 b']' | b')' if self.is_in_document => {
-                    self.reader.place.at += 1;
+                    self.reader.position.byte_offset += 1;
                     self.skip_rest_of_document()?;
                 }
-                b'[' | b']' | b'(' | b')' => self.reader.place.at += 1,
-                b'#' if !rest.starts_with("#{") => _ = self.reader.token(),
+                b'[' | b']' | b'(' | b')' => self.reader.position.byte_offset += 1,
+                b'#' if !rest.starts_with("#{") => _ = self.reader.read_token(),
                 _ => return Ok(Some(byte)),
             }
         }
@@ -108,32 +114,32 @@ impl<'t> Scanner<'t> {
         let Some(byte) = self.skip_to_next_entry()? else {
             return Ok(false);
         };
-        let (start, notation) = (self.reader.place, self.reader.notation);
+        let (start, notation) = (self.reader.position, self.reader.notation);
         fields.line = start.line;
         fields.names.clear();
         fields.values.clear();
         let (mut is_operation, mut edn) = (false, Cell::ABSENT);
         if byte != b'{' {
-            let value = self.reader.value(cells)?;
+            let value = self.reader.read_value(cells)?;
             let value = cells.value(value);
             let message = match notation {
                 Notation::Edn => format!("expected a map, found {value}"),
                 Notation::Json => format!("expected an object, found {}", value.to_json()),
             };
             return Err(ParseError {
-                offset: start.at,
+                offset: start.byte_offset,
                 message,
             });
         }
-        self.reader.place.at += 1;
+        self.reader.position.byte_offset += 1;
         for field_index in 0.. {
             let field_name = match names.by_position.get(field_index) {
-                Some((text, field_name)) if self.reader.skip(text) => *field_name,
+                Some((text, field_name)) if self.reader.skip_prefix(text) => *field_name,
                 _ => match self.read_field_name(cells, names, field_index)? {
                     Some(field_name) => field_name,
-                    None if self.reader.skip(b"}") => break,
+                    None if self.reader.skip_prefix(b"}") => break,
                     None => {
-                        self.reader.place = start;
+                        self.reader.position = start;
                         return Err(self.reader.error("expected '}', found the end"));
                     }
                 },
@@ -143,15 +149,18 @@ impl<'t> Scanner<'t> {
                 self.is_in_document = true;
                 return self.read_entry(cells, names, fields);
             }
-            let value = self.reader.value(cells).map_err(|error| match notation {
-                // A missing bracket is detected much later, so report the line on which the entry
-                // starts.
-                Notation::Edn => ParseError {
-                    offset: start.at,
-                    ..error
-                },
-                Notation::Json => error,
-            })?;
+            let value = self
+                .reader
+                .read_value(cells)
+                .map_err(|error| match notation {
+                    // A missing bracket is detected much later, so report the line on which the entry
+                    // starts.
+                    Notation::Edn => ParseError {
+                        offset: start.byte_offset,
+                        ..error
+                    },
+                    Notation::Json => error,
+                })?;
             is_operation |= matches!(field, Field::Process | Field::Function);
             if field == Field::Edn {
                 edn = value;
@@ -162,11 +171,14 @@ impl<'t> Scanner<'t> {
         }
         // Eddy's JSON also contains each entry as EDN, which takes precedence.
         if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
-            let place = Place { at: 0, ..start };
+            let place = TextPosition {
+                byte_offset: 0,
+                ..start
+            };
             let mut scanner = Scanner::new(&edn, Notation::Edn, (place, false));
             let entry = scanner.read_entry(cells, names.edn_names.get_or_insert_default(), fields);
             entry.map_err(|error| ParseError {
-                offset: start.at,
+                offset: start.byte_offset,
                 message: format!("the field \"edn\": {}", error.message),
             })?;
         }
@@ -175,17 +187,17 @@ impl<'t> Scanner<'t> {
 
     /// If the field's value is a list of entries, advances into the list and returns `true`.
     fn try_enter_list(&mut self, field: Field) -> Result<bool, ParseError> {
-        let saved_place = self.reader.place;
+        let saved_place = self.reader.position;
         if matches!(self.reader.next_token()?, Some(b'[' | b'(')) {
-            self.reader.place.at += 1;
+            self.reader.position.byte_offset += 1;
             while self.reader.next_token()? == Some(b'#') {
-                self.reader.token();
+                self.reader.read_token();
             }
             if self.reader.peek() == Some(b'{') && self.is_entry(field == Field::Other)? {
                 return Ok(true);
             }
         }
-        self.reader.place = saved_place;
+        self.reader.position = saved_place;
         Ok(false)
     }
 
@@ -193,9 +205,9 @@ impl<'t> Scanner<'t> {
     /// If the enclosing field has no known meaning, any function, type or value field in the map is
     /// sufficient evidence.
     fn is_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
-        let (saved_place, mut cells) = (self.reader.place, Cells::default());
-        let map = self.reader.value(&mut cells)?;
-        self.reader.place = saved_place;
+        let (saved_place, mut cells) = (self.reader.position, Cells::default());
+        let map = self.reader.read_value(&mut cells)?;
+        self.reader.position = saved_place;
         let map = cells.value(map);
         let names = map.as_map().into_iter().flatten();
         let mut fields = names.filter_map(|(name, _)| Some(classify_field_name(name.as_name()?).0));
@@ -214,9 +226,9 @@ impl<'t> Scanner<'t> {
             if self.try_enter_list(Field::Other)? {
                 return Ok(());
             }
-            self.reader.value(&mut cells)?;
+            self.reader.read_value(&mut cells)?;
         }
-        self.is_in_document = !self.reader.skip(b"}");
+        self.is_in_document = !self.reader.skip_prefix(b"}");
         Ok(())
     }
 
@@ -227,11 +239,11 @@ impl<'t> Scanner<'t> {
         names: &mut FieldNameCache,
         field_index: usize,
     ) -> Result<Option<FieldName>, ParseError> {
-        let (rest, line) = (self.reader.rest(), self.reader.place.line);
+        let (rest, line) = (self.reader.rest(), self.reader.position.line);
         if matches!(self.reader.next_token()?, None | Some(b'}')) {
             return Ok(None);
         }
-        let value = self.reader.value(cells)?;
+        let value = self.reader.read_value(cells)?;
         if cells.as_name(value).is_none() {
             return Err(self.reader.error(match self.reader.notation {
                 Notation::Edn => format!("expected a keyword, found {}", cells.value(value)),
@@ -242,18 +254,18 @@ impl<'t> Scanner<'t> {
             let name = cells.value(value).words();
             let name = name.trim().trim_start_matches(':');
             FieldName {
-                text: cells.text(name),
+                text: cells.intern_text(name),
                 default_meaning: classify_field_name(name),
             }
         });
-        self.reader.colon()?;
+        self.reader.read_key_separator()?;
         // Cache the text only if it contains no line break, and cannot be the prefix of a longer name.
         let text = &rest[..rest.len() - self.reader.rest().len()];
         let is_complete_name = text.ends_with(' ') || text.ends_with("\":");
         if is_complete_name
             && field_index < MAX_CACHED_FIELDS
             && self.reader.peek().is_some()
-            && self.reader.place.line == line
+            && self.reader.position.line == line
         {
             match names.by_position.get_mut(field_index) {
                 Some(last) => *last = (text.into(), field_name),

@@ -101,12 +101,12 @@ impl ChunkBuffer {
         };
         let (mut names, mut fields) = (FieldNameCache::default(), Fields::default());
         let mut position = START_POSITION;
-        position.0.at = start;
+        position.0.byte_offset = start;
         position.0.line += encoding::count_line_endings(&self.bytes[..start]);
         loop {
             let (place, _) = position;
             let lines_before =
-                place.line - 1 - encoding::count_line_endings(&self.bytes[..place.at]);
+                place.line - 1 - encoding::count_line_endings(&self.bytes[..place.byte_offset]);
             let text = self.text(lines_before)?;
             let mut scanner = Scanner::new(text, notation, position);
             let end = loop {
@@ -121,7 +121,7 @@ impl ChunkBuffer {
             let (place, _) = &mut position;
             if self.is_at_eof {
                 let end = end.map_err(|parse_error| {
-                    let consumed = text.as_bytes().get(place.at..parse_error.offset);
+                    let consumed = text.as_bytes().get(place.byte_offset..parse_error.offset);
                     let line =
                         place.line + encoding::count_line_endings(consumed.unwrap_or_default());
                     error_at_line(line, parse_error.message)
@@ -129,8 +129,8 @@ impl ChunkBuffer {
                 return Ok((table, end));
             }
             // Keep the unparsed text, because its entry may continue in the next chunk.
-            self.bytes.drain(..place.at);
-            place.at = 0;
+            self.bytes.drain(..place.byte_offset);
+            place.byte_offset = 0;
             if self.bytes.len() >= MAX_ENTRY_BYTES {
                 return Err(entry_too_long_error(&self.bytes, place.line, end.err()));
             }

@@ -25,11 +25,11 @@ impl DraftEntry {
                 .kind_from_other_type_fields(transcript)
                 .or_else(|| self.kind_from_status(transcript)),
         };
-        if entry_kind.is_none() && !cell.is_nothing() && self.is_operation() {
+        if entry_kind.is_none() && !cell.is_nil_or_absent() && self.is_operation() {
             return Err(format!(
                 ":{} must be one of :invoke :ok :fail :info, not {}; define its meaning with --type, as in --type \
                  ok=WORD",
-                transcript.cells.interned(resolved_field.name),
+                transcript.cells.interned_text(resolved_field.name),
                 transcript.cells.value(cell)
             ));
         }
@@ -57,7 +57,7 @@ impl DraftEntry {
             transcript.cells.as_name(status).is_none() && !self.get(Field::Start).is_absent();
         match transcript.lookup_kind(status) {
             Some(Kind::Invoke) if !is_code => Some(Kind::Invoke),
-            _ if status.is_nothing() && self.get(Field::Success).is_absent() => None,
+            _ if status.is_nil_or_absent() && self.get(Field::Success).is_absent() => None,
             _ => Some(Kind::Ok),
         }
     }
@@ -76,7 +76,7 @@ impl Transcript {
         let kind = self
             .dialect
             .entry_kind(&self.cells.value(cell))
-            .filter(|_| !cell.is_nothing());
+            .filter(|_| !cell.is_nil_or_absent());
         if self.kind_cache.len() < 16 {
             self.kind_cache.push((cell, kind));
         }

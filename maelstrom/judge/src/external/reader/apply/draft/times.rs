@@ -71,7 +71,7 @@ impl DraftEntry {
             if let Some(duration) = self.take_raw_time(Field::Duration, transcript)? {
                 let shift = |raw_time: RawTime, sign| {
                     raw_time.shifted(duration, sign).ok_or_else(|| {
-                        let name = transcript.cells.interned(name);
+                        let name = transcript.cells.interned_text(name);
                         format!(
                             "the time and :{name} may have different units: put the unit in both names, such as \
                              start_ms and duration_ms"
@@ -105,7 +105,7 @@ impl DraftEntry {
             },
             cell,
         ) = (self.resolved_field(field), self.take_field(field));
-        if cell.is_nothing() {
+        if cell.is_nil_or_absent() {
             return Ok(None);
         }
         RawTime::parse(cell, unit_nanos, &transcript.cells)
@@ -113,7 +113,7 @@ impl DraftEntry {
             .ok_or_else(|| {
                 format!(
                     ":{} needs a number or a date such as 2026-12-23T10:00:00.5Z, not {}",
-                    transcript.cells.interned(name),
+                    transcript.cells.interned_text(name),
                     transcript.cells.value(cell)
                 )
             })
