@@ -1,8 +1,9 @@
 //! Delta intervals let two nodes track each other's logs without listing every origin (publishing node) in each
 //! message.
 //!
-//! A node numbers the changes to its logs as *versions*. A message covers the changes since a version that the receiver
-//! should already hold in full. The receiver reports the latest version that it actually holds in full. That version is
+//! A node keeps one log of items per origin, and numbers the changes to its logs as *versions*. A message covers the
+//! changes since a version that the receiver should already hold in full. It either *carries* each new item, or only
+//! *lists* the item's number. The receiver reports the latest version that it actually holds in full. That version is
 //! the *base* for later messages. The size of a message therefore depends on what has changed, not on the number of
 //! nodes. This follows Almeida, Shoker and Baquero, "Delta state replicated data types" (2018), section 6.
 //!
@@ -42,14 +43,14 @@ pub(crate) struct SendState {
     pub(crate) acked_version: u64,
     /// The version that the peer will hold in full once all in-flight messages have arrived.
     pub(crate) sent_version: u64,
-    /// A cached version, later than `sent_version`, up to which there is nothing to send to the peer. The peer either
-    /// sent those items itself or receives them by another route, so they need not be scanned again.
+    /// A cache of the last scan for items to send: the peer needs nothing from this node between `sent_version` and
+    /// this version. The peer either sent those items itself or receives them by another route.
     pub(crate) scanned_version: u64,
     /// Items newer than version `acked_version` that the peer is known to hold, because it sent or listed them.
     pub(crate) reported_items: Vector,
     /// Items newer than version `sent_version` that are in flight to the peer.
     pub(crate) in_flight: Vector,
-    /// Whether a direct send from an origin to the peer may have been lost.
+    /// Whether the peer may have missed items that were sent to it directly, bypassing this node.
     pub(crate) direct_may_be_lost: bool,
 }
 
@@ -109,7 +110,7 @@ pub(crate) struct ReceiveState {
     pub(crate) has_reported_logs: bool,
     /// Messages whose interval starts after `base`, or that list items that this node is still missing.
     gaps: Vec<Gap>,
-    /// Whether the peer's latest message refers to an earlier incarnation of this node.
+    /// Whether the peer's latest message refers to an earlier incarnation of this node (one from before a restart).
     has_incarnation_mismatch: bool,
 }
 
@@ -118,12 +119,12 @@ pub(crate) struct ReceiveState {
 #[derive(Debug)]
 struct Gap {
     versions: Interval,
-    /// The items that the message carried or listed.
+    /// The items that the message carried or listed, as the highest item number for each origin.
     items: Vec<(Origin, u64)>,
 }
 
-/// The maximum number of gaps tracked per peer. Excess gaps are dropped. Repairing the tracked gaps repairs the dropped
-/// ones too.
+/// The maximum number of gaps tracked per peer. Excess gaps can be dropped, because a repair requests everything since
+/// the base.
 const MAX_GAPS: usize = 64;
 
 impl ReceiveState {
@@ -170,7 +171,8 @@ impl ReceiveState {
         self.has_incarnation_mismatch = has_incarnation_mismatch;
     }
 
-    /// Returns whether this node lacks something that the peer holds.
+    /// Returns whether this node may lack something that the peer holds. An incarnation mismatch counts as a gap,
+    /// because the peer then assumes that this node still has the items from before its restart.
     pub(crate) fn has_gaps(&self) -> bool {
         self.has_incarnation_mismatch || !self.gaps.is_empty()
     }

@@ -2,9 +2,9 @@
 //! form a second star around the *root* hub.
 //!
 //! Whenever a hub sends its group's new items to the root, it also sends them to the hubs of all other groups. These
-//! direct messages have no header and are not confirmed. The root's periodic messages (rounds) account for all items,
-//! but list the directly sent items by number instead of carrying them. A hub can therefore detect missing items and
-//! request them from the root.
+//! direct messages carry only items, and their receivers do not confirm them. The root's periodic messages (rounds)
+//! account for all items, but list the directly sent items by number instead of carrying them. A hub can therefore
+//! detect missing items and request them from the root.
 //!
 //! The hub of a group is its first node, unless the root announces a different hub.
 
@@ -17,8 +17,8 @@ use crate::star::{Level, StarNode};
 use crate::vector::Origin;
 
 impl<T: Item> StarNode<T> {
-    /// Sends this group's new items to the hubs of all other groups. Skips this node's own hub (normally the root),
-    /// which receives the items in a regular message with a header.
+    /// Sends this group's new items to the hubs of all other groups. Skips the hub that this hub follows (normally the
+    /// root), which receives the items in a regular, confirmed message.
     pub(crate) fn send_group_items_to_hubs(&mut self) {
         let version = self.logs.version();
         let previous_version = std::mem::replace(&mut self.exchange.sent_version, version);
@@ -73,7 +73,7 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Returns the hubs of every group that has failed over, meaning that a node other than its first acts as a hub.
-    /// Only hubs that follow this node are included. The list is empty as long as no node fails.
+    /// Only hubs that follow this node (use it as their root) are included. The list is empty as long as no node fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
         let follower_hubs = || self.served_peers(Level::Hubs);
         let replacements = follower_hubs().filter(|&hub| !self.groups.is_first(hub));
@@ -81,12 +81,14 @@ impl<T: Item> StarNode<T> {
         if groups.is_empty() {
             return Vec::new();
         }
-        let is_listed = |hub: &usize| groups.contains(&self.groups.group_of(*hub));
-        follower_hubs().filter(is_listed).collect()
+        let is_in_failed_over_group = |hub: &usize| groups.contains(&self.groups.group_of(*hub));
+        follower_hubs().filter(is_in_failed_over_group).collect()
     }
 
-    /// Records which of the received items the sender also sends directly to other nodes. The sender does so if it
-    /// published the items, or if it is the hub of the publisher's group.
+    /// Records which of the items received from node `from` that node also sends directly to others. With
+    /// `Windows::direct` set, these are the items that it published itself. Otherwise they are its group's items,
+    /// provided that it is the hub of another group. `items` holds the highest item number for each origin (publishing
+    /// node).
     pub(crate) fn record_direct_items(&mut self, from: usize, items: &[(Origin, u64)]) {
         let is_direct = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,

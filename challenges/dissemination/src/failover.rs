@@ -3,6 +3,9 @@
 //!
 //! A *probe* is a message that requests an immediate answer. A peer that fails to confirm a message and two probes is
 //! suspected until it confirms a message again.
+//!
+//! Nodes are ranked in the order in which they become hubs, so a higher-ranked node is a preferred hub. A large cluster
+//! is divided into groups, each with its own hub. Those hubs use the highest-ranked hub, the *root*, as their own hub.
 
 use std::time::Duration;
 
@@ -48,7 +51,8 @@ impl<T: Item> StarNode<T> {
         self.schedule_send_to_hub(now);
     }
 
-    /// Switches to a preferred hub that has become reachable again, and notifies the previous hub.
+    /// Completes the switch to a newly chosen hub, such as a preferred hub that has become reachable again. Sends the
+    /// new hub the items that it lacks, and notifies the previous hub.
     pub(crate) fn change_hub(&mut self, previous_hub: usize, now: Instant) {
         self.uplink.waiting_since = now.checked_sub(self.assumed_wait_after_reconnect());
         self.send_missing_items(self.hub(), ExpectedReply::Confirmation, now);
@@ -58,8 +62,9 @@ impl<T: Item> StarNode<T> {
         self.discard_timetable();
     }
 
-    /// Probes this node's hub if the sender, a lower-ranked node, reports being a hub itself or using this node as its
-    /// hub. Either report means that the sender cannot reach this node's hub, so the hub may be down.
+    /// Probes this node's hub if a message shows that its sender, `from`, has failed over: the sender ranks below that
+    /// hub but acts as a hub itself, or the sender has chosen this node as its hub. In both cases the sender cannot
+    /// reach this node's hub, so the hub may be down.
     pub(crate) fn probe_hub_if_peer_failed_over(&mut self, from: usize, now: Instant) {
         let hub = self.hub();
         let sender_hub = self.hub_of(from);
@@ -96,10 +101,11 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns the time at which to probe a suspected peer, or `None` if this node does not probe that peer. A node
-    /// probes the peers for which it would act as the hub. It also probes its hub's hub, which other nodes can
-    /// evidently reach. A hub also probes all higher-ranked nodes in its group, and the root hub probes the
-    /// higher-ranked nodes of every group.
+    /// Returns the time at which to probe a suspected peer, or `None` if this node does not probe that peer.
+    ///
+    /// A lower-ranked peer is probed if this node would act as its hub. A higher-ranked peer is probed in three cases:
+    /// this node has no higher-ranked hub, the peer is the hub of this node's hub (so it is evidently alive), or this
+    /// node is the hub of the peer's group.
     pub(crate) fn next_suspect_probe_at(&self, peer: usize) -> Option<Instant> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();

@@ -9,17 +9,18 @@ use crate::vector::Vector;
 /// A message from one node to another. Embed it in a node's requests as `Gossip(Gossip<T>)`, in an
 /// enum that is tagged with `type` and renamed to snake case.
 ///
-/// A message with a header (the `head` field) covers every change to the sender's logs in an interval of versions, so
-/// the receiver can detect missing items immediately. The sender therefore does not need to remember individual
-/// messages to repair a loss.
+/// A node keeps one log of items per origin (publishing node), and numbers the changes to its logs as *versions*. A
+/// message with a header (the `head` field) covers every change in an interval of versions, so the receiver can detect
+/// missing items immediately. The sender therefore does not need to remember individual messages to repair a loss.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "gossip")]
 pub struct Gossip<T> {
     /// The items that this message carries, grouped by origin.
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
     pub(crate) news: Vec<Run<T>>,
-    /// The header, with the state of the sender and of the link. It is omitted when items are sent directly, either
-    /// from their origin to all nodes or from their group's hub to all other hubs.
+    /// The header, with the state of the sender and of the link. It is omitted when items bypass the star topology, in
+    /// which a hub relays all items. Such items go from their origin to all nodes or, in a cluster with several groups
+    /// of nodes, from one group's hub to all other hubs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) head: Option<Header>,
 }
@@ -60,18 +61,19 @@ pub(crate) struct Header {
     pub(crate) peer: Option<u32>,
     /// The send timestamp, in milliseconds since the sender started.
     pub(crate) at: u64,
-    /// The latest timestamp that the sender got from the receiver, and the milliseconds since it arrived.
+    /// The latest timestamp that the sender got from the receiver, and the milliseconds since it arrived. It is `None`
+    /// if the sender has not heard from the receiver.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) echo: Option<(u64, u64)>,
     /// The time until the sender's next round (its periodic batch) in milliseconds, if the sender announces one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) next: Option<u64>,
-    /// The lead time of a group's hub, in milliseconds. The hub sends its group's items to the other hubs this long
-    /// before each round, so items must reach the hub by then.
+    /// How long before each round the sender, a group's hub, sends its group's items to the other hubs, in
+    /// milliseconds. Items must reach the sender by then.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) lead: u64,
     /// The hubs of every group that has failed over, meaning that a node other than its first acts as a hub. Only hubs
-    /// that follow the sender are listed.
+    /// that use the sender as their own hub are listed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hubs: Vec<usize>,
 }
@@ -84,7 +86,7 @@ pub(crate) enum ExpectedReply {
     Nothing,
     /// A confirmation, which can be piggybacked on a later message.
     Confirmation,
-    /// An immediate answer with every item that the sender is missing.
+    /// An immediate answer with every item that the requesting node is missing.
     Answer,
 }
 

@@ -7,8 +7,8 @@ use std::ops::Range;
 
 use crate::Windows;
 
-/// The maximum number of nodes that one hub serves. With one batch every 385 ms, a hub of this size handles 330
-/// messages per second.
+/// The maximum number of nodes that one hub serves. If the hub exchanges a batch with each of them every 385 ms, it
+/// handles 330 messages per second.
 const MAX_STAR_SIZE: usize = 64;
 
 /// The assignment of nodes to groups. A node is identified by its index in the cluster's node list.
@@ -20,8 +20,8 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
-    /// Divides `node_count` nodes into groups. If nodes send their items directly to each other, they form a single
-    /// group, because the hub is then needed only to repair losses.
+    /// Divides `node_count` nodes into groups. If `windows` enables direct sending from node to node, all nodes form a
+    /// single group, because the hub is then needed only to repair losses.
     pub(crate) fn new(node_count: usize, windows: Windows) -> Self {
         let is_single_group = node_count <= MAX_STAR_SIZE || windows.direct.is_some();
         let group_size = if is_single_group {
@@ -81,7 +81,8 @@ impl Groups {
         first..(first + self.group_size).min(self.node_count)
     }
 
-    /// Returns the hub that `node` uses when there are no failures.
+    /// Returns the hub that `node` uses when there are no failures. That is the first node of its group, except that
+    /// the first nodes themselves use node 0.
     pub(crate) fn default_hub(&self, node: usize) -> usize {
         if self.is_first(node) {
             0
@@ -96,6 +97,7 @@ impl Groups {
         self.rank(a) < self.rank(b)
     }
 
+    /// Returns the node's position within its group, and its group.
     fn rank(&self, node: usize) -> (usize, usize) {
         (node % self.group_size, node / self.group_size)
     }

@@ -1,14 +1,15 @@
 //! Chooses this node's hub, the center of its star, without coordination. A node *follows* its hub, and a hub *serves*
 //! its followers by sending them periodic batches, called rounds.
 //!
-//! The hub is the first reachable node in this node's group. Every node decides for itself which nodes are reachable
-//! (see [`crate::failover`]), and nodes that can reach each other soon agree on a hub, even during a partition. A
-//! group's hub in turn follows the first reachable hub of another group. The hub that follows no other hub is the
-//! *root*.
+//! A cluster consists of one or more groups of nodes, and all nodes are in one fixed order. This node's hub is the
+//! first reachable node in its group. Every node decides for itself which nodes are reachable (see
+//! [`crate::failover`]), and nodes that can reach each other soon agree on a hub, even during a partition. A group's
+//! hub in turn follows the first reachable hub of another group. The hub that follows no other hub is the *root*.
 //!
-//! If nodes disagree about reachability, a hub can itself follow a hub, which joins two stars. All nodes are totally
-//! ordered. A node normally follows a preceding node. If it cannot reach any, it may follow a *bridge*: a later node
-//! that can still reach one of them. Hubs therefore never form a cycle.
+//! A node normally follows a node that precedes it in the order. Nodes can disagree about reachability, however. A node
+//! that cannot reach any preceding node may follow a *bridge*: a later node that can still reach one of them. The
+//! bridge then serves this node while following its own hub, which joins two stars. In both cases the chain of hubs
+//! leads to a node that precedes this one, so hubs never form a cycle.
 
 use crate::log::Item;
 use crate::star::{Level, StarNode};
@@ -23,7 +24,11 @@ impl<T: Item> StarNode<T> {
     /// Chooses the hub again after this node's view of its peers has changed.
     pub(crate) fn choose_hub(&mut self) {
         let is_reachable = |&peer: &usize| !self.links[peer].is_suspected();
-        let find_bridge = || self.links.used_peers().find(|&peer| self.is_bridge(peer));
+        let find_bridge = || {
+            self.links
+                .allocated_peers()
+                .find(|&peer| self.is_bridge(peer))
+        };
         let preceding_node = self.groups.candidates(self.me).find(is_reachable);
         let hub = preceding_node.or_else(find_bridge).unwrap_or(self.me);
         if hub == self.hub {
@@ -32,8 +37,8 @@ impl<T: Item> StarNode<T> {
         let was_hub = self.is_hub();
         self.hub = hub;
         if self.is_hub() && !was_hub {
-            // This node has just become a hub. From now on it sends new items directly to the other hubs, which get the
-            // older items through this node's own hub.
+            // This node has just become a hub. From now on it sends new items directly to the other hubs. They get the
+            // older items by way of the hub that this node follows.
             self.exchange.sent_version = self.logs.version();
         }
         let direct_upto = self.logs.direct_upto(self.origin);
@@ -57,8 +62,8 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Returns whether the peer is a bridge. A bridge comes after this node in the order, but its hub comes before this
-    /// node. This node must suspect that hub, and the bridge must have reported following the hub after the suspicion
-    /// began.
+    /// node. This node must suspect that hub (consider it unreachable), and the bridge must have reported following the
+    /// hub after the suspicion began.
     fn is_bridge(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let hub = self.hub_of(peer);
@@ -82,11 +87,12 @@ impl<T: Item> StarNode<T> {
         self.hub_rounds.idle_at_version = None;
     }
 
-    /// Returns the peers to which this node sends rounds at the given level.
+    /// Returns the peers to which this node sends rounds. `level` selects the peers in its own group or those in other
+    /// groups.
     pub(crate) fn served_peers(&self, level: Level) -> Box<dyn Iterator<Item = usize> + '_> {
         let is_served = move |peer: &usize| *peer != self.me && self.serves(*peer);
         // A node that is not a hub serves only the peers that have reported following it.
-        let known_peers = self.links.used_peers();
+        let known_peers = self.links.allocated_peers();
         let known_peers = known_peers.filter(move |&peer| self.level_of(peer) == level);
         match level {
             Level::Group if self.is_hub() => {
@@ -107,7 +113,7 @@ impl<T: Item> StarNode<T> {
         !self.links[peer].is_suspected() && self.is_responsible_for(peer)
     }
 
-    /// Returns whether this node exchanges items with the peer. No messages are expected from other peers.
+    /// Returns whether the peer is a neighbor in the star: this node's hub, or a peer that this node serves.
     pub(crate) fn is_neighbor(&self, peer: usize) -> bool {
         peer == self.hub() || self.serves(peer)
     }
@@ -121,11 +127,11 @@ impl<T: Item> StarNode<T> {
             return peer != self.hub();
         }
         let precedes = |a, b| self.groups.precedes(a, b);
-        let is_successor = match self.level_of(peer) {
+        let may_replace_peer_hub = match self.level_of(peer) {
             Level::Group => self.is_hub(),
             Level::Hubs => self.hub == self.me && self.groups.is_first(peer),
         };
-        if !is_successor || precedes(peer, self.me) || !precedes(hub, self.me) {
+        if !may_replace_peer_hub || precedes(peer, self.me) || !precedes(hub, self.me) {
             return false;
         }
         let suspicion = self.links[hub].suspicion();

@@ -1,8 +1,8 @@
 //! Reliable broadcast: delivers every published item to all other nodes, in batches over a star topology.
 //!
 //! Broadcast, g-set, pn-counter and the transactional registers share this crate. A node
-//! [publishes](Dissemination::publish) items; every other node receives each of them once, in the order in which that
-//! node published them, despite loss, duplication, reordering, partitions, and crashes of other nodes.
+//! [publishes](Dissemination::publish) items; every other node receives each of them once, in the order in which they
+//! were published, despite loss, duplication, reordering, partitions, and crashes of other nodes.
 //!
 //! ```no_run
 //! use dissemination::{Dissemination, Gossip, Windows};
@@ -53,9 +53,9 @@
 //!   in batches called *rounds*. A round is sent as soon as there is something to send, but at least [`Windows::round`]
 //!   after the previous round.
 //! * The hub announces the time of its next round, and nodes schedule their messages to arrive just before that time.
-//! * Every message states which versions it covers, and echoes the receiver's latest timestamp. The echo confirms
-//!   all messages up to that timestamp. A gap in the versions reveals a lost message, and the receiver then requests
-//!   the missing items.
+//! * Every message states which versions it covers, and echoes the latest timestamp that its sender has received over
+//!   the link. The echo confirms all messages up to that timestamp. A gap in the versions reveals a lost message, and
+//!   the receiver then requests the missing items.
 //! * When a link goes idle, one final confirmation is sent. In a cluster with several groups, that confirmation
 //!   requests an answer from the hub, so that a dead hub is detected.
 //! * A node that cannot reach the hub uses the next node in the cluster's node list as its hub.
@@ -109,14 +109,15 @@ pub use vector::{Origin, Vector};
 
 use star::StarNode;
 
-/// How long items may be delayed for batching.
+/// The batching windows, which limit how long items may be delayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Windows {
     /// The interval between a hub's rounds, which is also the maximum batching delay. An item reaches all nodes within
     /// this time plus two hops, or three hops in a cluster of more than 64 nodes. A round costs one message per node.
     pub round: Duration,
     /// If set, a node sends its items directly to all other nodes after this delay. Items then take one hop, at the
-    /// cost of one message per item per node, and rounds only repair losses.
+    /// cost of one message per item per node, and rounds only repair losses. If `None`, all items travel through the
+    /// hub.
     pub direct: Option<Duration>,
 }
 
@@ -211,7 +212,7 @@ impl<T: Item> Dissemination<T> {
         }
     }
 
-    /// Returns the origin of this node's items in its current incarnation.
+    /// Returns the origin under which this node publishes items. The origin changes when the node restarts.
     pub fn origin(&self) -> Origin {
         self.state.borrow().origin
     }
@@ -223,7 +224,7 @@ impl<T: Item> Dissemination<T> {
 }
 
 /// Returns the index of the named node in `nodes`. A name such as `n3` usually contains the index, so that position is
-/// checked first.
+/// checked first. Returns `None` if no node has this name.
 fn node_index(nodes: &[NodeId], name: &str) -> Option<usize> {
     let has_name = |index: &usize| nodes.get(*index).is_some_and(|node| **node == *name);
     let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());

@@ -1,4 +1,8 @@
 //! The state that a node keeps for its link to each peer.
+//!
+//! Messages carry a *timestamp*, in milliseconds since their sender started. The receiver *confirms* a message by
+//! echoing its timestamp, which also yields a round-trip time. If a confirmation is overdue, the sender sends a
+//! *probe*, which requests an immediate answer.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -15,12 +19,14 @@ use crate::rtt::Rtt;
 pub(crate) struct Link {
     /// The peer's incarnation number, from its latest message. It changes when the peer restarts.
     pub(crate) incarnation: Option<u32>,
-    /// How much of this node's logs the peer holds, and vice versa.
+    /// How much of this node's item logs the peer holds.
     pub(crate) outgoing: SendState,
+    /// How much of the peer's item logs this node holds.
     pub(crate) incoming: ReceiveState,
-    /// The version of this node's logs at the time of the last message to the peer.
+    /// The version (change count) of this node's logs at the time of the last message to the peer.
     pub(crate) last_sent_version: u64,
-    /// The peer's hub, and the time at which the peer last reported its hub.
+    /// The peer's hub (the center of its star), and the time at which the peer last reported it. Both are `None` until
+    /// the first report.
     pub(crate) hub: Option<usize>,
     pub(crate) hub_reported_at: Option<Instant>,
     pub(crate) rtt: Rtt,
@@ -36,7 +42,7 @@ pub(crate) struct Link {
     pub(crate) owed_confirmation: Option<OwedConfirmation>,
     /// Whether the peer is waiting for an immediate answer.
     pub(crate) is_answer_owed: bool,
-    /// When to request missing items from the peer.
+    /// When to request missing items from the peer, or `None` if no request is scheduled.
     pub(crate) repair_request_at: Option<Instant>,
     /// The time of the peer's latest confirmation. A confirmation proves that the link works in both directions.
     pub(crate) last_confirmed_at: Option<Instant>,
@@ -52,13 +58,13 @@ pub(crate) struct Links {
 }
 
 impl Links {
-    /// Returns the link to a peer, if it has been used.
-    pub(crate) fn get_used_mut(&mut self, peer: usize) -> Option<&mut Link> {
+    /// Returns the link to a peer, or `None` if the link has not been allocated.
+    pub(crate) fn get_allocated_mut(&mut self, peer: usize) -> Option<&mut Link> {
         self.by_peer.get_mut(&peer)
     }
 
-    /// Returns the peers whose links have been used.
-    pub(crate) fn used_peers(&self) -> impl Iterator<Item = usize> {
+    /// Returns the peers whose links have been allocated. The first mutable access allocates a link.
+    pub(crate) fn allocated_peers(&self) -> impl Iterator<Item = usize> {
         self.by_peer.keys().copied()
     }
 }
@@ -83,8 +89,7 @@ pub(crate) enum PeerState {
     /// The peer is responding, as far as this node knows.
     #[default]
     Responsive,
-    /// The peer's confirmation is overdue. This node sends it only probes (requests for an immediate answer) until it
-    /// answers.
+    /// The peer's confirmation is overdue. This node sends it only probes until it answers.
     Probing,
     /// The peer did not answer the probes.
     Suspected(Suspicion),
@@ -128,10 +133,11 @@ pub(crate) struct UnconfirmedMessages {
     /// The timestamps of the first and the last unconfirmed message.
     first_timestamp: u64,
     last_timestamp: u64,
+    /// The times at which the waits for the first and the last confirmation began.
     pub(crate) first_at: Instant,
     pub(crate) last_at: Instant,
-    /// If the peer is the hub, the expected arrival time of the round (periodic batch) that will confirm the first
-    /// message.
+    /// The expected arrival time of the hub's round (periodic batch) that will confirm the first message. It is `None`
+    /// if the peer is not this node's hub, or if the time is unknown.
     pub(crate) round_at: Option<Instant>,
     /// The number of unanswered probes, and the time at which the last one was sent.
     pub(crate) probe_count: u32,
@@ -205,7 +211,8 @@ impl Link {
         Some(rtt_ms as f64)
     }
 
-    /// Records that a message with this timestamp needs a confirmation.
+    /// Records that a message with this timestamp needs a confirmation. `round_at` is the initial value of
+    /// [`UnconfirmedMessages::round_at`].
     pub(crate) fn expect_confirmation(
         &mut self,
         timestamp: u64,
@@ -261,10 +268,10 @@ impl Link {
 mod tests {
     use super::*;
 
-    fn header(incarnation: u32, at: u64) -> Header {
+    fn header(incarnation: u32, timestamp: u64) -> Header {
         Header {
             incarnation,
-            at,
+            at: timestamp,
             ..Header::default()
         }
     }

@@ -15,7 +15,7 @@ pub trait Item: Clone + Serialize + DeserializeOwned + 'static {
     type Key: Ord + Clone;
 
     /// Returns the item's keys. An item is dropped once all of its keys have appeared in later items from the same
-    /// origin. An item without keys, which is the default, is kept forever.
+    /// origin. By default an item has no keys, and is kept forever.
     fn keys(&self) -> Vec<Self::Key> {
         Vec::new()
     }
@@ -30,12 +30,13 @@ pub struct Run<T> {
     pub(crate) items: Vec<(u64, T)>,
 }
 
-/// The JSON representation of a run. Item numbers are omitted if they are consecutive.
+/// The JSON representation of a run.
 #[derive(Serialize, Deserialize)]
 struct WireRun<T> {
     origin: Origin,
     after: u64,
     items: Vec<T>,
+    /// The number of each item, and the run's `upto`. It is `None` if the run skips no number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     numbers: Option<(Vec<u64>, u64)>,
 }

@@ -20,12 +20,14 @@ const MAX_OUT_OF_ORDER_RUNS: usize = 64;
 /// Every change to a log increments the *version*, a number that identifies the state of this node's logs in messages.
 pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
-    /// For each node, the position of one of its logs. A restarted node has one log per incarnation, and these logs
-    /// form a linked list.
+    /// For each node, the position of one of its logs in the table. A node starts a new log whenever it restarts, and
+    /// its other logs are linked from this one.
     by_node: Vec<Option<Position>>,
-    /// The position of the most recently changed log. The logs form a linked list, ordered by last change.
+    /// The position of the most recently changed log. It is the tail of a second linked list, which orders all logs by
+    /// last change.
     last_changed: Option<Position>,
-    /// For each key, the number of the latest item with that key.
+    /// For each origin and key (see [`Item::keys`]), the number of the latest item with that key. That item supersedes
+    /// the key in earlier items.
     latest_by_key: BTreeMap<(Origin, T::Key), u64>,
     /// For each item with keys, how many of those keys have not been superseded yet.
     key_counts: BTreeMap<(Origin, u64), usize>,
@@ -48,7 +50,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Returns the version vector of the logs.
+    /// Returns the highest item number held for each origin.
     pub(crate) fn vector(&self) -> Vector {
         let mut vector = Vector::default();
         for log in self.logs.iter() {
@@ -58,7 +60,7 @@ impl<T: Item> Logs<T> {
     }
 
     /// Returns the position of an origin's log, if there is one.
-    fn find(&self, origin: Origin) -> Option<Position> {
+    fn find_position(&self, origin: Origin) -> Option<Position> {
         let mut position = self.by_node.get(origin.node).copied()??;
         while self.logs[position].origin != origin {
             position = self.logs[position].other_incarnation?;
@@ -67,7 +69,8 @@ impl<T: Item> Logs<T> {
     }
 
     fn get(&self, origin: Origin) -> Option<&Log<T>> {
-        self.find(origin).map(|position| &self.logs[position])
+        self.find_position(origin)
+            .map(|position| &self.logs[position])
     }
 
     /// Returns the current version; 0 if nothing is held.
@@ -80,8 +83,8 @@ impl<T: Item> Logs<T> {
         self.get(origin).map_or(0, |log| log.upto)
     }
 
-    /// Returns the highest item number that was held for an origin at `version`. The result is only a lower bound if
-    /// items have been superseded since that version.
+    /// Returns the highest item number that was held for an origin at `version`. If superseded items have been dropped
+    /// since that version, the result may be too low.
     pub(crate) fn upto_at(&self, origin: Origin, version: u64) -> u64 {
         let Some(log) = self.get(origin).filter(|_| version > 0) else {
             return 0;
@@ -116,14 +119,15 @@ impl<T: Item> Logs<T> {
             .map(move |position| log(position).origin)
     }
 
-    /// Returns the highest item number that the origin has sent directly to all nodes, bypassing the hub.
+    /// Returns the number of the origin's last item that has been sent directly to other nodes, instead of being
+    /// relayed through the central hub. Returns 0 if there is none.
     pub(crate) fn direct_upto(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.direct_upto)
     }
 
-    /// Records that the origin's items up to number `upto` have been sent directly to all nodes.
+    /// Records that the origin's items up to number `upto` have been sent directly to other nodes.
     pub(crate) fn record_direct_send(&mut self, origin: Origin, upto: u64) {
-        if let Some(position) = self.find(origin) {
+        if let Some(position) = self.find_position(origin) {
             let log = &mut self.logs[position];
             log.direct_upto = upto.max(log.direct_upto);
         }
@@ -144,7 +148,7 @@ impl<T: Item> Logs<T> {
             upto: after + 1,
             items: vec![(after + 1, item)],
         };
-        self.append(run, &mut Vec::new());
+        self.append_run(run, &mut Vec::new());
     }
 
     /// Adds a run and any buffered runs that continue it. Appends each new item once, in order, to `new_items`.
@@ -154,14 +158,14 @@ impl<T: Item> Logs<T> {
             self.buffer_out_of_order_run(run);
             return;
         }
-        self.append(run, new_items);
+        self.append_run(run, new_items);
         while !self.out_of_order_runs.is_empty() {
             let adjacent_keys = (origin, 0)..=(origin, self.upto(origin));
             let Some((&key, _)) = self.out_of_order_runs.range(adjacent_keys).next() else {
                 return;
             };
             if let Some(run) = self.out_of_order_runs.remove(&key) {
-                self.append(run, new_items);
+                self.append_run(run, new_items);
             }
         }
     }
@@ -179,7 +183,8 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    fn append(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
+    /// Adds the new items of a run that overlaps or directly follows the log, and also appends them to `new_items`.
+    fn append_run(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.upto == 0 {
             return;
@@ -200,7 +205,8 @@ impl<T: Item> Logs<T> {
         self.mark_changed(position);
     }
 
-    /// Marks a log as changed in the current version, and moves it to the end of the linked list.
+    /// Marks a log as changed in the current version, and moves it to the tail of the list that is ordered by last
+    /// change.
     fn mark_changed(&mut self, position: Position) {
         let version = self.version;
         let log = &mut self.logs[position];
@@ -242,7 +248,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Removes one key from an item, and drops the item if it has no keys left.
+    /// Records that one key of item `number` has been superseded, and drops the item if that was its last key.
     fn release_key(&mut self, position: Position, number: u64) {
         let log = &mut self.logs[position];
         let Entry::Occupied(mut count) = self.key_counts.entry((log.origin, number)) else {
@@ -257,7 +263,7 @@ impl<T: Item> Logs<T> {
 
     /// Returns the position of an origin's log, and creates the log if necessary.
     fn find_or_create(&mut self, origin: Origin) -> Position {
-        if let Some(position) = self.find(origin) {
+        if let Some(position) = self.find_position(origin) {
             return position;
         }
         let position = self.logs.push(Log {
@@ -274,7 +280,8 @@ impl<T: Item> Logs<T> {
         position
     }
 
-    /// Returns up to `limit` items from the origin's log, starting after item number `after`.
+    /// Returns up to `limit` items from the origin's log, starting after item number `after`. Returns `None` if the log
+    /// has no later items.
     pub(crate) fn read_run(&self, origin: Origin, after: u64, limit: usize) -> Option<Run<T>> {
         let log = self.get(origin).filter(|log| log.upto > after)?;
         let first = log.items.partition_point(|stored| stored.number <= after);

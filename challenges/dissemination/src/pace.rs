@@ -5,17 +5,18 @@
 //! single item is therefore not delayed at all. Under load, rounds are sent at a constant interval, and the hub
 //! announces the time of the next one.
 //!
-//! In a large cluster, a hub has two kinds of rounds: to the hubs of other groups, and to its own group. The root hub
-//! announces a common time at which all hubs send to each other. Each hub sends to its group as soon as those messages
-//! have arrived. An item thus waits once and crosses three links.
+//! A large cluster is divided into groups, each with its own hub. A hub then has rounds at two *levels*: to the hubs of
+//! other groups, and to its own group. One hub, the *root*, announces a common time for the *exchange*, in which all
+//! hubs send to each other. Each hub sends to its group as soon as those messages have arrived. An item thus waits once
+//! and crosses three links.
 //!
 //! Three rules bound the total time that an item waits at its node and at the hub:
 //!
-//! * If an item reaches the hub too late for a round, it is sent in an extra round once it has waited for
-//!   `Windows::round` in total. The incoming message states how long the item has already waited.
+//! * If an item reaches the hub too late for a round, it is *overdue*. It is sent in an extra round once it has waited
+//!   for `Windows::round` in total. The incoming message states how long the item has already waited.
 //! * After a partition heals, items from the other side are forwarded within 300 ms.
 //! * Until the hub has measured a steady latency, rounds are more frequent and are not announced, so no node delays its
-//!   items. While a cluster is starting, messages can take twice as long as usual.
+//!   items. This compensates for messages that take twice as long as usual while a cluster is starting.
 //!
 //! [`Windows::round`]: crate::Windows::round
 
@@ -31,8 +32,8 @@ use crate::timetable::exchange_duration;
 /// items, which would otherwise cost a round of their own.
 const FIRST_ROUND_DELAY: Duration = Duration::from_millis(300);
 
-/// The maximum interval between rounds until the network has been measured. An item that takes 200 ms instead of 100 ms
-/// for each of two hops is then delivered within 590 ms.
+/// The maximum interval between rounds until the network has been measured. Even if each of an item's two hops takes
+/// 200 ms instead of 100 ms, the item is delivered within 590 ms.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(190);
 
 /// The number of short startup rounds after which a hub stops waiting for steady latency. These rounds take about 1.3 s
@@ -45,7 +46,7 @@ const OVERDUE_TOLERANCE: Duration = Duration::from_millis(30);
 /// The minimum delay before an extra round. Late messages often arrive together, so this lets them share one round.
 const OVERDUE_DELAY: Duration = Duration::from_millis(5);
 
-/// At or above this jitter, late messages get no extra rounds.
+/// If the network's jitter reaches this value, late messages are too common to get extra rounds.
 const MAX_JITTER: Duration = Duration::from_millis(100);
 
 /// The maximum time that items wait for a round after a partition heals. Nodes reconnect one at a time, so a shorter
@@ -53,7 +54,7 @@ const MAX_JITTER: Duration = Duration::from_millis(100);
 const RECONNECT_DELAY: Duration = Duration::from_millis(300);
 
 impl<T: Item> StarNode<T> {
-    /// Returns the earliest time at which the next round may be sent.
+    /// Returns the earliest time at which the next round may be sent, whether it is a scheduled round or an extra one.
     pub(crate) fn earliest_round_at(&self, level: Level) -> Instant {
         let scheduled_at = self.scheduled_round_at(level);
         let overdue_at = self.rounds(level).overdue_at;
@@ -62,7 +63,7 @@ impl<T: Item> StarNode<T> {
             .unwrap_or(scheduled_at)
     }
 
-    /// Returns the earliest time of the next scheduled round.
+    /// Returns the earliest time of the next scheduled round, ignoring extra rounds.
     fn scheduled_round_at(&self, level: Level) -> Instant {
         match self.rounds(level).last_round_at {
             Some(last_round_at) => self
@@ -86,13 +87,14 @@ impl<T: Item> StarNode<T> {
         Some(next_scheduled_time(anchor, self.windows.round, earliest))
     }
 
-    /// Returns the minimum gap between two rounds. It applies when the common schedule shifts.
+    /// Returns the minimum gap between two rounds. It keeps two rounds apart when the common schedule shifts.
     fn min_round_gap(&self) -> Duration {
         self.windows.round / 4
     }
 
-    /// Returns the time of this hub's next round to other hubs. While the other hubs follow the common schedule, an
-    /// unscheduled round would not deliver any item sooner.
+    /// Returns the time of this hub's next round to other hubs. The round waits for the common schedule if that
+    /// schedule is current and no item is overdue. An earlier round would not deliver any item sooner, because the
+    /// other hubs forward items only on schedule.
     pub(crate) fn next_exchange_at(&self, now: Instant) -> Instant {
         let is_timetable_current = self
             .uplink
@@ -144,6 +146,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
+    /// Schedules an extra round for the time at which items that have already waited for `waited` will have waited for
+    /// a full round interval.
     fn schedule_overdue_round(&mut self, waited: Duration, now: Instant) {
         if self.windows.direct.is_some() {
             return;
@@ -165,7 +169,8 @@ impl<T: Item> StarNode<T> {
         self.schedule_overdue_round(self.assumed_wait_after_reconnect(), now);
     }
 
-    /// Returns the waiting time that the hub assumes for items from a restored link.
+    /// Returns how long items from a restored link are assumed to have waited already. The value is chosen so that they
+    /// wait at most [`RECONNECT_DELAY`] more.
     pub(crate) fn assumed_wait_after_reconnect(&self) -> Duration {
         self.windows.round.saturating_sub(RECONNECT_DELAY)
     }

@@ -3,6 +3,9 @@
 //! The caller reports events ([`StarNode::publish`], [`StarNode::receive`]), collects the outgoing messages
 //! ([`StarNode::poll_outgoing`]), and polls again no later than [`StarNode::next_deadline`]. Deadlines are computed
 //! from the state, so no timer has to be canceled.
+//!
+//! Nodes form a star around a *hub*, which forwards their items in periodic batches called *rounds*. A large cluster is
+//! divided into groups with one hub each, and has rounds at two *levels*: within a group, and between hubs.
 
 use std::time::Duration;
 
@@ -21,7 +24,8 @@ impl<T: Item> StarNode<T> {
         self.schedule_send_to_hub(now);
     }
 
-    /// Handles a message. Returns each new item once, in the order in which its origin published it.
+    /// Handles a message. Returns each new item once, with its origin (publishing node). The items of one origin are in
+    /// the order in which they were published.
     pub(crate) fn receive(
         &mut self,
         from: usize,
@@ -34,23 +38,25 @@ impl<T: Item> StarNode<T> {
         let sender_wait =
             Duration::from_millis(gossip.head.as_ref().map_or(0, |header| header.waited));
         let is_direct = gossip.head.is_none();
-        let (mut new_items, mut items) = (Vec::new(), Vec::new());
+        // A run is a segment of one origin's log. `run_ends` holds the origin and the last item number of each run.
+        let (mut new_items, mut run_ends) = (Vec::new(), Vec::new());
         let node_count = self.groups.node_count();
         for run in gossip.news {
             if run.origin.node >= node_count {
                 continue;
             }
-            items.push((run.origin, run.upto));
+            run_ends.push((run.origin, run.upto));
             self.logs.merge_run(run, &mut new_items);
         }
-        self.record_direct_items(from, &items);
+        self.record_direct_items(from, &run_ends);
         match gossip.head {
-            Some(header) => self.handle_header(from, header, items, now),
+            Some(header) => self.handle_header(from, header, run_ends, now),
             None if self.groups.has_multiple_groups() => {}
-            None => self.handle_direct_items(from, items),
+            None => self.handle_direct_runs(from, run_ends),
         }
         if is_direct && !self.groups.has_multiple_groups() || self.is_neighbor(from) {
-            // If an answer was too long for one message, ask for the rest at once.
+            // The answer to a probe (a request for missing items) may not fit into one message. In that case, ask for
+            // the rest at once.
             let has_more = had_unanswered_probe
                 && !self.links[from].has_unanswered_probe()
                 && !new_items.is_empty();
@@ -71,11 +77,12 @@ impl<T: Item> StarNode<T> {
         new_items
     }
 
-    /// Records items that came directly from their origin (the publishing node), bypassing the hub.
-    fn handle_direct_items(&mut self, from: usize, mut items: Vec<(Origin, u64)>) {
-        items.retain(|&(origin, upto)| self.logs.upto(origin) < upto);
-        if !items.is_empty() {
-            self.links[from].incoming.record_out_of_order(items);
+    /// Handles runs that came directly from their origin, bypassing the hub. A run that could not be appended to its
+    /// log arrived out of order, and is recorded as a gap.
+    fn handle_direct_runs(&mut self, from: usize, mut run_ends: Vec<(Origin, u64)>) {
+        run_ends.retain(|&(origin, upto)| self.logs.upto(origin) < upto);
+        if !run_ends.is_empty() {
+            self.links[from].incoming.record_out_of_order(run_ends);
         }
     }
 
@@ -83,7 +90,7 @@ impl<T: Item> StarNode<T> {
         &mut self,
         from: usize,
         header: Header,
-        items: Vec<(Origin, u64)>,
+        run_ends: Vec<(Origin, u64)>,
         now: Instant,
     ) {
         let previous_hub = self.hub();
@@ -100,9 +107,10 @@ impl<T: Item> StarNode<T> {
             ExpectedReply::Confirmation => link.owe_confirmation(now),
             ExpectedReply::Answer => link.is_answer_owed = true,
         }
-        self.handle_versions(from, &header, items, is_latest_message);
+        self.handle_versions(from, &header, run_ends, is_latest_message);
         let link = &mut self.links[from];
-        // Ignore an echo of a timestamp from before this node's restart, because each incarnation counts from zero.
+        // Ignore an echo of a timestamp from before this node's restart, because timestamps start again from zero in
+        // each incarnation of the node.
         let is_for_this_incarnation = header.peer == Some(self.origin.incarnation);
         if let Some((timestamp, held_ms)) = header.echo.filter(|_| is_for_this_incarnation) {
             link.record_confirmation(timestamp, now);
@@ -132,7 +140,8 @@ impl<T: Item> StarNode<T> {
         self.probe_hub_if_peer_failed_over(from, now);
     }
 
-    /// Records what a message reports about the sender's logs and about the sender's copy of this node's logs.
+    /// Records what a message reports about the sender's logs and about the sender's copy of this node's logs. `items`
+    /// holds the origin and the last item number of each run in the message.
     fn handle_versions(
         &mut self,
         from: usize,
@@ -163,8 +172,9 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Records the round-trip time measured from an echoed timestamp. The sample is used to predict the hub's schedule
-    /// only if the message announced a next round. Earlier messages may have been delayed by cluster startup.
+    /// Records the round-trip time measured from an echoed timestamp, which the peer held for `held_ms` before echoing
+    /// it. The sample is used to predict the hub's schedule only if the message announced a next round. A hub announces
+    /// no rounds during startup, when messages are unusually slow.
     fn measure_rtt(
         &mut self,
         from: usize,
@@ -207,7 +217,7 @@ impl<T: Item> StarNode<T> {
             for peer in due_peers {
                 self.retry_or_suspect(peer, now);
                 self.probe_suspect_if_due(peer, now);
-                self.send_answer_if_due(peer, now);
+                self.answer_or_request_if_due(peer, now);
                 self.send_confirmation_if_due(peer, now);
                 self.timers.invalidate(peer);
             }
@@ -238,13 +248,13 @@ impl<T: Item> StarNode<T> {
     fn refresh_timers(&mut self) {
         let peers: Vec<usize> = match self.timers.take_stale() {
             Some(stale_peers) => stale_peers.into_iter().collect(),
-            None => self.links.used_peers().collect(),
+            None => self.links.allocated_peers().collect(),
         };
         for peer in peers {
             let deadlines = [
                 self.confirmation_deadline(peer),
                 self.next_suspect_probe_at(peer),
-                self.answer_at(peer),
+                self.answer_or_request_at(peer),
                 self.confirm_at(peer),
             ];
             let earliest_deadline = deadlines.into_iter().flatten().min();
@@ -252,7 +262,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns the next deadline, assuming that no event occurs first.
+    /// Returns the time at which the next action is due, assuming that no event occurs first. Returns `None` if the
+    /// node is idle.
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
         let deadlines = [
             self.hello_at,

@@ -1,9 +1,13 @@
 //! Detects and repairs lost messages. Without faults, this adds almost no messages.
 //!
-//! A receiver detects missing items from the versions in each message, and requests them. A sender therefore only has
-//! to make sure that its *last* message arrives: the echo of that message's timestamp confirms all earlier ones. Echoes
-//! are piggybacked on other messages. When a link goes idle, the receiver sends one standalone confirmation. If a
-//! confirmation is overdue, the sender sends a *probe*, which requests an immediate answer.
+//! Each message states which changes to the sender's logs it covers, so the receiver can detect a gap and request the
+//! missing items. A sender therefore only has to make sure that its *last* message arrives: the echo of that message's
+//! timestamp confirms all earlier ones. Echoes are piggybacked on other messages. When a link goes idle, the receiver
+//! sends one standalone confirmation. If a confirmation is overdue, the sender sends a *probe*, which requests an
+//! immediate answer. A peer that ignores the probes is *suspected* of being unreachable.
+//!
+//! Nodes form a star around a *hub*, which forwards their items in periodic batches called *rounds*. A node's
+//! *neighbors* are its hub and the nodes to which it sends rounds.
 
 use std::time::Duration;
 
@@ -17,16 +21,16 @@ use crate::star::{Level, StarNode, is_due};
 /// The maximum time that a confirmation may be delayed on a busy link.
 const MAX_CONFIRMATION_DELAY: Duration = Duration::from_millis(2500);
 
-/// How long a node keeps waiting for the hub's next round (periodic batch) after its announced arrival time.
+/// How long a node keeps waiting for the hub's next round after that round was due to arrive.
 const ROUND_GRACE_PERIOD: Duration = Duration::from_millis(50);
 
 /// The number of probes that a peer may leave unanswered before it is suspected.
 const MAX_UNANSWERED_PROBES: u32 = 2;
 
 impl<T: Item> StarNode<T> {
-    /// Schedules a request for missing items to a peer that holds them. The items may still be in flight, since
-    /// messages can be reordered. The request is therefore delayed by the link's jitter, unless `has_more` shows that
-    /// the peer has not sent everything yet.
+    /// Schedules a request to peer `from` for the items that this node is missing. The items may still be in flight,
+    /// since messages can be reordered, so the request is normally delayed by the link's jitter. If `has_more` is true,
+    /// the peer has not sent everything yet, and the request is due immediately.
     pub(crate) fn schedule_gap_repair(&mut self, from: usize, has_more: bool, now: Instant) {
         let has_gaps = self.links[from].incoming.has_gaps();
         if !has_gaps && self.links[from].repair_request_at.is_none() {
@@ -44,8 +48,8 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Sends the missing items to a peer that requested them, and requests the items that this node lacks.
-    pub(crate) fn send_answer_if_due(&mut self, peer: usize, now: Instant) {
-        if !is_due(self.answer_at(peer), now) {
+    pub(crate) fn answer_or_request_if_due(&mut self, peer: usize, now: Instant) {
+        if !is_due(self.answer_or_request_at(peer), now) {
             return;
         }
         let link = &mut self.links[peer];
@@ -65,9 +69,10 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Returns the time at which to answer the peer or to request missing items from it, if either is needed.
-    pub(crate) fn answer_at(&self, peer: usize) -> Option<Instant> {
+    pub(crate) fn answer_or_request_at(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         if link.is_answer_owed {
+            // An answer is due immediately, so any time in the past will do.
             return Some(self.start);
         }
         let may_request = !link.is_suspected() && !link.has_unanswered_probe();
@@ -82,8 +87,8 @@ impl<T: Item> StarNode<T> {
         if !self.is_neighbor(peer) {
             return self.send_state(peer, now);
         }
-        // In a large cluster, a node publishes rarely and would be slow to notice a dead hub. However, the node
-        // receives other nodes' items in every round, so it probes the hub when a round is missing.
+        // In a large cluster, a node publishes rarely and would be slow to notice a dead hub. A standalone confirmation
+        // to the hub usually means that the rounds have stopped, so the confirmation doubles as a probe.
         let expected_reply = if self.groups.has_multiple_groups() && peer == self.hub() {
             ExpectedReply::Answer
         } else {
@@ -92,8 +97,9 @@ impl<T: Item> StarNode<T> {
         self.send_missing_items(peer, expected_reply, now);
     }
 
-    /// Returns the time at which to send a standalone confirmation to the peer. A hub never sends one, because its next
-    /// round carries the confirmation. Other nodes send one if the hub's next round does not arrive.
+    /// Returns the time at which to send a standalone confirmation to the peer, or `None` if none is needed. A peer
+    /// that receives this node's rounds needs none, because the next round carries the confirmation. This node's hub
+    /// gets one when the link goes idle, or after [`MAX_CONFIRMATION_DELAY`] on a busy link.
     pub(crate) fn confirm_at(&self, peer: usize) -> Option<Instant> {
         let owed_confirmation = self.links[peer].owed_confirmation?;
         if self.serves(peer) {
@@ -113,9 +119,9 @@ impl<T: Item> StarNode<T> {
         self.windows.round + self.rtt(peer).jitter() + ROUND_GRACE_PERIOD
     }
 
-    /// Returns the deadline for the peer's confirmation. After a probe, the deadline is one timeout later. The hub must
-    /// confirm with the round that is expected to carry the confirmation. Any other peer must confirm once the link
-    /// goes idle.
+    /// Returns the deadline for the peer's confirmation, or `None` if nothing is unconfirmed or the peer is already
+    /// suspected. A probe must be answered within the round-trip timeout. For other messages, the hub must confirm in
+    /// the first round after it receives them, and any other peer must confirm once the link goes idle.
     pub(crate) fn confirmation_deadline(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         let unconfirmed = link.unconfirmed.filter(|_| !link.is_suspected())?;
@@ -155,8 +161,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Sends a hello to this node's hub, or to another node if this node is the hub. A hello is the initial probe after
-    /// startup. A restarted node needs it to learn which items other nodes hold.
+    /// Sends a *hello*, the first probe after startup, if it is due. The hello goes to this node's hub, or to another
+    /// node if this node is the hub. A restarted node needs it to learn which items other nodes hold.
     pub(crate) fn send_hello(&mut self, now: Instant) {
         if !is_due(self.hello_at, now) {
             return;
@@ -164,7 +170,8 @@ impl<T: Item> StarNode<T> {
         self.hello_at = None;
         let hub = Some(self.hub()).filter(|&hub| hub != self.me);
         let first_peer = || self.peers().next();
-        // Also send a hello to the group's second node, which acted as the hub while the first node was down.
+        // A large cluster has one hub per group of nodes. A hub that follows another hub also sends a hello to its
+        // group's second node, which takes over as the hub whenever the first node is down.
         let successor = self.groups.members(self.me).nth(1);
         let successor = successor.filter(|_| self.is_non_root_hub());
         for peer in hub.or_else(first_peer).into_iter().chain(successor) {

@@ -1,5 +1,8 @@
 //! Delivers items when there are no faults. Each node sends its items to the hub, which forwards them to all nodes in
 //! periodic batches called rounds. In direct mode, the publishing node sends its items to all nodes itself.
+//!
+//! A large cluster is divided into groups, each with its own hub. Those hubs use one *root* hub as their hub, so there
+//! are rounds at two *levels*: within a group, and between hubs.
 
 use std::time::Duration;
 
@@ -20,7 +23,8 @@ impl<T: Item> StarNode<T> {
             return;
         }
         self.uplink.waiting_since.get_or_insert(now);
-        // A hub also sends items directly to other hubs, whether or not its own hub answers.
+        // A non-root hub sends to the other hubs at the same time, so it needs the timer even if the root is
+        // unresponsive.
         let can_send = self.is_non_root_hub() || self.links[hub].state == PeerState::Responsive;
         if self.uplink.send_at.is_some() || !can_send {
             return;
@@ -33,12 +37,13 @@ impl<T: Item> StarNode<T> {
         });
     }
 
-    /// Updates the timetable from a message from the hub. `next_ms` is the announced time until the hub's next round.
-    /// `lead_ms` is how much earlier the hub sends to the other hubs.
+    /// Updates the timetable, this node's copy of the hub's schedule, from a message from the hub. `next_ms` is the
+    /// announced time until the hub's next round, or `None` if the hub announced no round. `lead_ms` is how long before
+    /// that round the hub sends to the other hubs.
     pub(crate) fn update_timetable(&mut self, next_ms: Option<u64>, lead_ms: u64, now: Instant) {
         let rtt = self.links[self.hub()].rtt.recent();
         // A non-root hub falls back to the round-trip samples of all links. Such a hub exchanges few messages with the
-        // root, but needs the common schedule early.
+        // root, but needs a timetable early, because all hubs follow the root's schedule.
         let rtt = rtt.or_else(|| self.rtt.recent().filter(|_| self.is_non_root_hub()));
         let interval = self.windows.round;
         self.uplink.timetable = next_ms.zip(rtt).map(|(next_ms, rtt)| Timetable {
@@ -95,13 +100,13 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns whether the next round has a message for the peer.
+    /// Returns whether this node sends its rounds to the peer, and the next round has a message for that peer.
     pub(crate) fn is_waiting_for_round(&self, peer: usize) -> bool {
         self.serves(peer) && self.needs_round_message(peer)
     }
 
-    /// Returns whether the next round has items or a confirmation for the peer. Rounds skip a peer that is being probed
-    /// until that peer answers.
+    /// Returns whether this node has new items or a confirmation for the peer. Returns false if the peer is
+    /// unresponsive, because rounds skip such a peer until it answers a probe.
     fn needs_round_message(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let is_behind =
@@ -132,8 +137,7 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Sends this node's items directly to all nodes except the hub, which gets them in a regular message with a
-    /// header.
+    /// Sends this node's items directly to all nodes except the hub, which gets them from [`Self::send_to_hub`].
     pub(crate) fn send_direct(&mut self, now: Instant) {
         if !is_due(self.direct_send_at, now) {
             return;

@@ -6,19 +6,22 @@ use std::time::Duration;
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
 const INITIAL_JITTER: Duration = Duration::from_millis(250);
 
-/// A reply counts as late only if its round trip exceeds the mean by at least this much.
+/// A reply counts as late only if its round trip exceeds the mean round-trip time by at least this much.
 const MIN_SLACK: Duration = Duration::from_millis(150);
 
-/// The cap on the jitter, unless the mean is larger. A paused peer can produce a sample of many seconds, and such a
-/// sample does not predict the delay of later messages.
+/// The jitter is capped at this value or at the mean round-trip time, whichever is larger. A paused peer can produce a
+/// sample of many seconds, and such a sample does not predict the delay of later messages.
 const MAX_JITTER: Duration = Duration::from_secs(1);
 
 /// The number of recent samples that are kept.
 const RECENT_SAMPLES: usize = 8;
 
-/// The minimum and maximum number of recent samples used to predict arrivals. More samples would slow the reaction to a
-/// network that has become faster, and a single sample may be an outlier.
-const PREDICTION_SAMPLES: std::ops::RangeInclusive<usize> = 2..=4;
+/// The minimum number of recent samples used to predict when messages arrive. A single sample may be an outlier.
+const MIN_PREDICTION_SAMPLES: usize = 2;
+
+/// The maximum number of recent samples used to predict when messages arrive. More samples would slow the reaction to a
+/// network that has become faster.
+const MAX_PREDICTION_SAMPLES: usize = 4;
 
 /// Latency counts as steady if the recent samples differ by at most this much.
 const STEADY_SPREAD: Duration = Duration::from_millis(25);
@@ -27,10 +30,11 @@ const STEADY_SPREAD: Duration = Duration::from_millis(25);
 /// "Congestion avoidance and control" (1988), and RFC 6298.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Rtt {
-    /// The mean and the deviation, in milliseconds.
+    /// The mean and the deviation in milliseconds, or `None` before the first sample.
     estimate: Option<(f64, f64)>,
     /// A ring buffer of samples in milliseconds.
     recent_samples: [f64; RECENT_SAMPLES],
+    /// The number of samples ever added to the ring buffer.
     recent_count: usize,
 }
 
@@ -80,21 +84,22 @@ impl Rtt {
         })
     }
 
-    /// Returns the margin above the mean after which a message counts as late.
+    /// Returns the margin above the mean after which a reply counts as late: the jitter, but at least [`MIN_SLACK`].
     pub(crate) fn slack(&self) -> Duration {
         self.jitter().max(MIN_SLACK)
     }
 
-    /// Returns the time after which a reply counts as late.
+    /// Returns the total round-trip time after which a reply counts as late: the mean plus the slack.
     pub(crate) fn timeout(&self) -> Duration {
         self.mean()
             .map_or(INITIAL_TIMEOUT, |mean| mean + self.slack())
     }
 
-    /// Returns the range of the last few samples; `None` if there are fewer than [`PREDICTION_SAMPLES`].
+    /// Returns the range of the latest samples, using at most [`MAX_PREDICTION_SAMPLES`] of them. Returns `None` if
+    /// there are fewer than [`MIN_PREDICTION_SAMPLES`].
     pub(crate) fn recent(&self) -> Option<RttRange> {
-        let count = self.recent_count.min(*PREDICTION_SAMPLES.end());
-        (count >= *PREDICTION_SAMPLES.start()).then(|| self.range_of_last(count))
+        let count = self.recent_count.min(MAX_PREDICTION_SAMPLES);
+        (count >= MIN_PREDICTION_SAMPLES).then(|| self.range_of_last(count))
     }
 
     /// Returns whether the buffer of recent samples is full and all samples are nearly equal.

@@ -1,4 +1,7 @@
 //! Builds outgoing messages and queues them for sending.
+//!
+//! A node keeps one log of items per origin (publishing node), and numbers the changes to its logs as *versions*. A
+//! message describes the changes in an interval of versions.
 
 use tokio::time::Instant;
 
@@ -16,16 +19,19 @@ const MAX_UNSOLICITED_ITEMS: u64 = 64;
 
 /// The part of a message that describes the sender's logs.
 struct LogDelta<T> {
+    /// The versions that the message covers, or `None` if it does not describe the logs.
     versions: Option<Interval>,
+    /// The items that the message carries, as runs (log segments).
     news: Vec<Run<T>>,
+    /// The items that the sender holds but only lists by number.
     have: Vector,
     /// Whether all items that the peer is missing will be in flight once this message is sent.
     is_complete: bool,
 }
 
 impl<T: Item> StarNode<T> {
-    /// Sends a peer its missing items, except those that are already in flight. A message with items always requests a
-    /// confirmation.
+    /// Sends a peer its missing items, except those that are already in flight. A message with items requests at least
+    /// a confirmation, whatever `expected_reply` is.
     pub(crate) fn send_missing_items(
         &mut self,
         peer: usize,
@@ -49,7 +55,8 @@ impl<T: Item> StarNode<T> {
         self.queue_message(peer, delta, expected_reply, now);
     }
 
-    /// Asks a peer, which may be unreachable, to report its state and to send any missing items.
+    /// Sends a *probe* to a peer that may be unreachable. A probe carries no items, and asks the peer to report its
+    /// state and to send the items that this node is missing.
     pub(crate) fn send_probe(&mut self, peer: usize, now: Instant) {
         let delta = self.build_delta(peer, self.links[peer].outgoing.acked_version, 0);
         self.queue_message(peer, delta, ExpectedReply::Answer, now);
@@ -67,14 +74,15 @@ impl<T: Item> StarNode<T> {
     }
 
     /// Returns whether to probe the peer first, because there are many items to send and the peer has not reported what
-    /// it holds. Without this check, a restarted hub would send items back to nodes that already have them.
+    /// it holds. Without this check, a restarted hub (the node that relays all items) would send items back to nodes
+    /// that already have them.
     pub(crate) fn must_probe_before_sending(&self, peer: usize) -> bool {
         let has_reported_logs = self.links[peer].incoming.has_reported_logs;
         !has_reported_logs && self.missing_item_counts(peer).sum::<u64>() > MAX_UNSOLICITED_ITEMS
     }
 
-    /// Describes all changes to the logs since a version. Items that the peer has reported holding are omitted. Up to
-    /// `limit` missing items are included, and the rest are only listed.
+    /// Describes all changes to the logs since version `after`. Items that the peer has reported holding are omitted.
+    /// Up to `limit` missing items are included, and the rest are only listed by number.
     fn build_delta(&self, peer: usize, after: u64, limit: usize) -> LogDelta<T> {
         let upto = self.logs.version();
         let mut delta = LogDelta {
@@ -134,7 +142,7 @@ impl<T: Item> StarNode<T> {
             None
         };
         let timetable = self.uplink.timetable.filter(|_| peer == hub);
-        let round_at = timetable.map(|timetable| timetable.confirmed_at(now));
+        let round_at = timetable.map(|timetable| timetable.expected_confirmation_at(now));
         let level = self.level_of(peer);
         let hubs = match level {
             Level::Hubs if self.hub == self.me => self.failover_hubs(),

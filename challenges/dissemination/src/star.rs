@@ -1,8 +1,11 @@
 //! The protocol state of one node.
 //!
 //! The protocol is a state machine with no clock, network or tasks of its own. Its rules are methods of [`StarNode`],
-//! with one module per rule. The crate documentation lists the modules in dependency order, and defines the terms
-//! *origin*, *hub* and *round*.
+//! with one module per rule. The crate documentation lists the modules in dependency order.
+//!
+//! Each publishing node, or *origin*, has a log of items, and every node keeps a copy of all logs. Nodes form a star
+//! around a *hub*, which forwards their items in periodic batches called *rounds*. A node *follows* its hub, and a hub
+//! *serves* its followers. A large cluster is divided into groups, each with its own hub.
 
 use std::time::Duration;
 
@@ -20,13 +23,14 @@ use crate::timers::Timers;
 use crate::timetable::Timetable;
 use crate::vector::Origin;
 
-/// The time from startup until a node sends a hello, if it has not heard from its hub by then. A hub sends a hello if
-/// it has not heard from any node. Under load, no hello is needed, because the first round is sent 300 ms after
-/// startup.
+/// The time from startup until a node sends a *hello*, its first request for the items that other nodes hold. The hello
+/// is canceled if the node hears from its hub before then, or if the node is the hub and hears from any node. Under
+/// load a hello is thus not needed, because the first round is sent 300 ms after startup.
 const HELLO_DELAY: Duration = Duration::from_millis(600);
 
-/// The time from startup until a node probes the neighbors that it has not heard from. If all nodes start together,
-/// their hellos have arrived by then, unless a hop takes over 600 ms.
+/// The time from startup until a node probes (requests an answer from) the neighbors that it has not heard from. Its
+/// neighbors are its hub and the nodes that it serves. If all nodes start together, their hellos have arrived by then,
+/// unless a hop takes over 600 ms.
 const NEIGHBOR_PROBE_DELAY: Duration = Duration::from_millis(1200);
 
 /// The protocol state of one node in the star topology.
@@ -52,7 +56,7 @@ pub(crate) struct StarNode<T: Item> {
     /// When this node next sends its items directly to all nodes, and the number of the last item sent that way.
     pub(crate) direct_send_at: Option<Instant>,
     pub(crate) direct_sent_upto: u64,
-    /// When this node sends a hello, unless it receives a message first.
+    /// When this node sends its hello, or `None` once the hello has been sent or canceled.
     pub(crate) hello_at: Option<Instant>,
     /// Whether the neighbors may have changed since this node last probed the silent ones.
     pub(crate) has_new_neighbors: bool,
@@ -69,6 +73,7 @@ pub(crate) struct Uplink {
     pub(crate) send_at: Option<Instant>,
     /// The time at which the oldest unsent item arrived at this node.
     pub(crate) waiting_since: Option<Instant>,
+    /// The hub's schedule of rounds, if it is known.
     pub(crate) timetable: Option<Timetable>,
 }
 
@@ -78,9 +83,11 @@ pub(crate) struct RoundState {
     /// When the last scheduled round was sent, and the number of scheduled rounds so far.
     pub(crate) last_round_at: Option<Instant>,
     pub(crate) round_count: u32,
-    /// The time at which an item that missed the last round should be sent.
+    /// The time of an extra round for items that missed the last round, or `None` if there are no such items.
     pub(crate) overdue_at: Option<Instant>,
-    /// The log version at which no peer needed a round. It is cleared when a peer needs one again.
+    /// The version (change count) of the logs at the last check, if that check found that no peer needs a round. While
+    /// the version stays the same, the peers need not be checked again. It is reset to `None` when a peer needs a round
+    /// for another reason.
     pub(crate) idle_at_version: Option<u64>,
 }
 
@@ -138,7 +145,9 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns the time at which to probe silent neighbors, if the set of neighbors may have changed.
+    /// Returns the time at which to probe silent neighbors, or `None` if the neighbors have not changed since the last
+    /// such probe. Once [`NEIGHBOR_PROBE_DELAY`] has passed, the returned time is in the past, so the probes are due
+    /// immediately.
     pub(crate) fn neighbor_probe_at(&self) -> Option<Instant> {
         self.has_new_neighbors
             .then(|| self.start + NEIGHBOR_PROBE_DELAY)
@@ -154,7 +163,7 @@ impl<T: Item> StarNode<T> {
     /// whether from this node or directly from the origin.
     pub(crate) fn expected_upto(&self, peer: usize, outgoing: &SendState, origin: Origin) -> u64 {
         let sent_upto = self.logs.upto_at(origin, outgoing.sent_version);
-        let extra_upto = outgoing
+        let reported_or_in_flight_upto = outgoing
             .reported_items
             .get(origin)
             .max(outgoing.in_flight.get(origin));
@@ -163,7 +172,7 @@ impl<T: Item> StarNode<T> {
         } else {
             0
         };
-        sent_upto.max(extra_upto).max(direct_upto)
+        sent_upto.max(reported_or_in_flight_upto).max(direct_upto)
     }
 
     /// Returns whether an origin's items reach a peer without passing through this node: directly from the origin, or
@@ -225,10 +234,11 @@ impl<T: Item> StarNode<T> {
             .filter(|&count| count > 0)
     }
 
-    /// Returns whether the peer is missing any of this node's items, not counting items in flight.
+    /// Returns whether the peer is missing any item that this node holds, not counting items in flight. A negative
+    /// result is cached, so that the same changes are not scanned again.
     pub(crate) fn has_items_for(&mut self, peer: usize) -> bool {
         let has_items = self.missing_item_counts(peer).next().is_some();
-        if !has_items && let Some(link) = self.links.get_used_mut(peer) {
+        if !has_items && let Some(link) = self.links.get_allocated_mut(peer) {
             link.outgoing.scanned_version = self.logs.version();
         }
         has_items

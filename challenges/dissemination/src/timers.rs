@@ -34,7 +34,7 @@ impl Timers {
         (!std::mem::take(&mut self.all_stale)).then_some(stale)
     }
 
-    /// Sets the deadline of a link.
+    /// Sets the deadline of a link, or clears it if `deadline` is `None`.
     pub(crate) fn set(&mut self, peer: usize, deadline: Option<Instant>) {
         let previous = match deadline {
             Some(deadline) => self.by_peer.insert(peer, deadline),

@@ -11,17 +11,19 @@ use tokio::time::Instant;
 
 use crate::rtt::RttRange;
 
-/// A safety margin: messages should reach the hub this long before it sends a round. The spread of the link's
-/// round-trip times is added to this margin. It is needed because real processes run a few milliseconds late. Each
-/// millisecond of margin costs an occasional extra message; see [`Timetable::send_at`].
+/// A safety margin: messages should reach the hub this long before it sends a round, because real processes run a few
+/// milliseconds late. The function `margin` adds the spread of the link's round-trip times. A larger margin costs more
+/// messages, because items published within the margin are sent immediately instead of being batched; see
+/// [`Timetable::send_at`].
 const MARGIN: Duration = Duration::from_millis(8);
 
 /// To be included in a round, a message must reach the hub at least this long before the round is sent. A message that
 /// would arrive later waits for the next round.
-const MIN_LEAD: Duration = Duration::from_millis(1);
+const MIN_MARGIN: Duration = Duration::from_millis(1);
 
-/// If rounds are at most this far apart, a message that misses the margin waits for the next round. That adds little
-/// delay, whereas sending immediately would cost several messages per round under load.
+/// If rounds are at most this far apart, a message that is too late to arrive with the full margin waits for the
+/// following round. That adds little delay, whereas sending immediately would cost several messages per round under
+/// load.
 const MAX_SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A hub's schedule, as announced in its latest round.
@@ -33,7 +35,8 @@ pub(crate) struct Timetable {
     pub(crate) interval: Duration,
     /// The recent round-trip times to the hub.
     pub(crate) rtt: RttRange,
-    /// How long before each round the hub sends its items to other hubs.
+    /// How long before each round the hub sends its items to the other hubs of a large cluster. Items must reach the
+    /// hub by then. It is zero if there is only one hub.
     pub(crate) exchange_lead: Duration,
 }
 
@@ -49,8 +52,8 @@ pub(crate) fn exchange_duration(rtt: RttRange) -> Duration {
 
 impl Timetable {
     /// Returns the time at which to send the pending items: the latest time that is safe for the next round. If that
-    /// time has passed but the items may still make the round, they are sent immediately, unless the round interval is
-    /// short. At worst, sending immediately costs one extra message.
+    /// time has passed but the items may still make the round, they are sent immediately, which costs at most one extra
+    /// message. If the round interval is short, they wait for the following round instead.
     pub(crate) fn send_at(&self, now: Instant) -> Instant {
         let (margin, expiry) = (margin(self.rtt), self.expiry());
         if now >= expiry || !self.is_reliable() {
@@ -59,7 +62,7 @@ impl Timetable {
         let min_lead = self.rtt.shortest + self.exchange_lead;
         let safe_lead = min_lead + margin;
         let safe_round = self.round_after(now + safe_lead);
-        let may_make_earlier_round = self.round_after(now + min_lead + MIN_LEAD) < safe_round;
+        let may_make_earlier_round = self.round_after(now + min_lead + MIN_MARGIN) < safe_round;
         if may_make_earlier_round && self.interval > MAX_SHORT_INTERVAL {
             return now;
         }
@@ -83,7 +86,7 @@ impl Timetable {
     }
 
     /// Returns the expected arrival time of the round that will confirm a message sent at `sent_at`.
-    pub(crate) fn confirmed_at(&self, sent_at: Instant) -> Instant {
+    pub(crate) fn expected_confirmation_at(&self, sent_at: Instant) -> Instant {
         self.round_after(sent_at + self.rtt.longest + MARGIN)
     }
 
@@ -169,8 +172,8 @@ mod tests {
     #[test]
     fn late_message_waits_until_the_timetable_expires() {
         let now = Instant::now();
-        // The message does not wait for the following round at 700 ms. If no round has arrived by 400 ms, the hub is
-        // idle, so the message is sent then.
+        // The message is too late for the round that the hub sends at 300 ms, but does not wait for the one at 700 ms.
+        // If no round has arrived by 408 ms (400 ms plus the margin), the hub is idle, so the message is sent then.
         let steady = timetable(now, ms(0));
         assert_eq!(steady.send_at(now + ms(200)), now + ms(408));
     }
@@ -187,7 +190,13 @@ mod tests {
     fn expected_confirmation_time_assumes_the_longest_rtt() {
         let now = Instant::now();
         let jittery = timetable(now, ms(30));
-        assert_eq!(jittery.confirmed_at(now + ms(162)), now + ms(400));
-        assert_eq!(jittery.confirmed_at(now + ms(163)), now + ms(800));
+        assert_eq!(
+            jittery.expected_confirmation_at(now + ms(162)),
+            now + ms(400)
+        );
+        assert_eq!(
+            jittery.expected_confirmation_at(now + ms(163)),
+            now + ms(800)
+        );
     }
 }

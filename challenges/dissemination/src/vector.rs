@@ -1,5 +1,5 @@
-//! Version vectors, which record how much of each origin's log a node holds. Logs have no gaps, so one number per
-//! origin is enough.
+//! Version vectors. Each origin (publishing node) has a log of consecutively numbered items, and a vector records how
+//! much of each log a node holds. Logs have no gaps, so one number per origin is enough.
 
 use std::collections::BTreeMap;
 

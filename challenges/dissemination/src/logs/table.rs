@@ -1,4 +1,4 @@
-//! Chunked storage for the logs, indexed by position.
+//! Chunked storage for a node's item logs, indexed by position.
 
 use std::collections::VecDeque;
 use std::num::NonZeroU32;
@@ -7,17 +7,18 @@ use std::ops::{Index, IndexMut};
 use crate::log::Item;
 use crate::vector::Origin;
 
-/// The items published by one origin (one incarnation of one node).
+/// The items published by one origin. An origin is one incarnation of a node, which lasts from startup to crash.
 pub(super) struct Log<T: Item> {
     pub(super) origin: Origin,
     /// The highest item number in the log.
     pub(super) upto: u64,
-    /// The version at which this log last changed.
+    /// The version at which this log last changed. Versions number the changes to all logs in the table.
     pub(super) changed_version: u64,
-    /// The highest item number that has been sent directly, either from the origin to all nodes or from the origin's
-    /// hub to the other hubs.
+    /// The highest item number that has been sent directly to other nodes, instead of being relayed through the central
+    /// hub.
     pub(super) direct_upto: u64,
-    /// The items, in ascending order. Superseded items tend to be the oldest, so removal at the front is cheap.
+    /// The items, in ascending order of number. Items are removed when later ones supersede them. That mostly happens
+    /// to the oldest items, which a deque removes cheaply.
     pub(super) items: VecDeque<StoredItem<T>>,
     /// The neighbors in a doubly linked list of all logs, ordered by last change.
     pub(super) prev: Option<Position>,

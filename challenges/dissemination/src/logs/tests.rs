@@ -13,7 +13,7 @@ const ORIGIN: Origin = Origin {
     incarnation: 9,
 };
 
-/// An item with keys.
+/// An item with keys. A log drops an item once later items have superseded (reused) all of its keys.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct KeyedItem(Vec<u8>);
 
@@ -77,6 +77,7 @@ fn item_keys_are_computed_once() {
     assert_eq!(KEYS_CALLS.get(), 2);
 }
 
+/// Each push creates a new version of the logs, counting from 1.
 #[test]
 fn version_identifies_an_earlier_state() {
     const OTHER_ORIGIN: Origin = Origin { node: 2, ..ORIGIN };
@@ -127,13 +128,14 @@ fn run_with_invalid_item_numbers_is_rejected() {
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7319), failure_persistence: None, ..ProptestConfig::with_cases(128) })]
 
-    /// Despite loss, duplication and reordering, the receiver gets a prefix of the log, with each item once.
+    /// Despite loss, duplication and reordering, the receiver gets a prefix of the log, with each item once. Each
+    /// element of `reads` selects one run that is delivered.
     #[test]
-    fn reordered_runs_yield_a_log_prefix(slices in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
+    fn reordered_runs_yield_a_log_prefix(reads in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let sender_logs = logs_with(0..30_i64);
         let mut receiver_logs = Logs::new(3);
         let mut new_items = Vec::new();
-        for (after, limit) in slices {
+        for (after, limit) in reads {
             if let Some(run) = sender_logs.read_run(ORIGIN, after, limit) {
                 receiver_logs.merge_run(run, &mut new_items);
             }

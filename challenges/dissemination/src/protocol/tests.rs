@@ -1,4 +1,7 @@
 //! Tests of the protocol on a minimal simulated network, without the runtime or a workload.
+//!
+//! Nodes form a star around a *hub*, initially node 0, which forwards their items in periodic batches called *rounds*.
+//! Every node starts with incarnation number 7. A test restarts a node by replacing it with incarnation 8.
 
 mod levels;
 mod restarts;
@@ -17,6 +20,7 @@ use crate::log::Item;
 use crate::star::StarNode;
 use crate::vector::Origin;
 
+/// The one-way latency of a message.
 const HOP: Duration = Duration::from_millis(100);
 const WINDOWS: Windows = Windows::every(Duration::from_millis(400));
 
@@ -31,7 +35,7 @@ struct Cluster<T: Item> {
     received_at: Vec<Vec<Instant>>,
     /// The time at which each item was published, in order.
     published_at: Vec<Instant>,
-    /// Messages in flight, keyed by arrival time and sequence number.
+    /// Messages in flight with their sender and receiver, keyed by arrival time and sequence number.
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
     sent_count: u64,
     /// The number of messages that each node has sent or received.
@@ -126,7 +130,8 @@ impl<T: Item> Cluster<T> {
 }
 
 impl Cluster<i64> {
-    /// Returns the maximum delivery latency of the items published at or after `since`. Items are numbered from 1.
+    /// Returns the maximum delivery latency of the items published at or after `since`. The items must be the numbers
+    /// 1, 2, 3 and so on, in order of publication.
     fn max_latency_since(&self, since: Instant) -> Duration {
         let arrivals = self
             .received
@@ -299,10 +304,10 @@ fn restarted_node_receives_the_full_state() {
     }
 }
 
-/// The hub has received all of node 2's items but no acknowledgements from node 2, so its messages omit those items.
-/// After a restart, node 2 no longer has the items.
+/// The hub's messages omit node 2's items, because node 2 sent them itself. After a restart, node 2 no longer has those
+/// items. If it acknowledged such a message anyway, the hub would never send them.
 #[test]
-fn message_for_an_earlier_incarnation_is_not_acknowledged() {
+fn restarted_node_recovers_items_omitted_from_hub_messages() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
     cluster.is_lost = Box::new(|elapsed, from, to, _| match (from, to) {
         (0, 2) => elapsed < secs(3),
@@ -320,7 +325,8 @@ fn message_for_an_earlier_incarnation_is_not_acknowledged() {
     assert_eq!(cluster.received[2].len(), 5);
 }
 
-/// A delayed message from before a node's restart makes the hub discard its state for that node.
+/// A delayed message from before a node's restart makes the hub discard its state for that node. The cluster must still
+/// converge.
 #[test]
 fn delayed_pre_restart_message_does_not_block_delivery() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -351,6 +357,8 @@ fn delayed_pre_restart_message_does_not_block_delivery() {
     );
 }
 
+/// All 50 nodes have a log, but only one log changes. A message that listed all logs would exceed the size limit that
+/// this test checks.
 #[test]
 fn message_lists_only_changed_logs() {
     let mut cluster = Cluster::<i64>::new(50, WINDOWS, 0);
@@ -370,7 +378,7 @@ fn message_lists_only_changed_logs() {
     assert!(cluster.has_converged());
     let max_size = sizes.into_iter().max();
     assert!(
-        max_size.is_some_and(|value| value < 250),
+        max_size.is_some_and(|size| size < 250),
         "{max_size:?} bytes"
     );
 }
@@ -389,8 +397,8 @@ fn direct_send_delivers_a_multi_message_burst() {
     }
 }
 
-/// A message that takes longer than planned misses the hub's round (periodic batch). The hub sends the message's items
-/// once they have waited one round interval in total, not one interval after the missed round.
+/// A message that takes longer than planned misses the hub's round. The hub sends the message's items once they have
+/// waited one round interval in total, not one interval after the missed round.
 #[test]
 fn late_items_wait_at_most_one_round_interval() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -419,11 +427,11 @@ fn echo_for_an_earlier_incarnation_is_ignored() {
     cluster.publish(1, 5);
     cluster.run_until(Duration::from_millis(500));
     let (state, now) = (&mut cluster.nodes[1], cluster.now);
-    let echo = |peer, timestamp| Gossip {
+    let echo = |receiver_incarnation, timestamp| Gossip {
         news: Vec::new(),
         head: Some(Header {
             incarnation: 7,
-            peer: Some(peer),
+            peer: Some(receiver_incarnation),
             echo: Some((timestamp, 0)),
             ..Header::default()
         }),

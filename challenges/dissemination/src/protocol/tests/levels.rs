@@ -1,5 +1,6 @@
-//! Tests of the two-level topology. The cluster has 100 nodes in ten groups, each with its own hub, and one hub is the
-//! root.
+//! Tests of the two-level topology. The cluster has 100 nodes in ten groups of ten. The first node of each group is its
+//! *hub*, which forwards items in periodic batches called *rounds*. The hubs in turn use node 0, the *root*, as their
+//! hub.
 
 use super::*;
 
@@ -27,6 +28,7 @@ impl Cluster<i64> {
         }
     }
 
+    /// Returns the hub that each node uses, indexed by node. For a group's hub, that is the root.
     fn hubs(&self) -> Vec<usize> {
         self.nodes.iter().map(StarNode::hub).collect()
     }
@@ -98,16 +100,16 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
         let mut cluster = cluster(seed);
         // Take down the root (0), the next candidate for root (10), another hub (50), and that hub's successor (51).
         let is_down = |node| [0, 10, 50, 51].contains(&node);
-        let (killed_at, restarted_at) = (secs(4), secs(16));
+        let (killed_at, reconnected_at) = (secs(4), secs(16));
         cluster.is_lost = Box::new(move |elapsed, from, to, _| {
-            (killed_at..restarted_at).contains(&elapsed) && (is_down(from) || is_down(to))
+            (killed_at..reconnected_at).contains(&elapsed) && (is_down(from) || is_down(to))
         });
         cluster.publish_until(killed_at, |_| false);
         // Allow five seconds for failover, because one group has lost two hubs in a row.
         cluster.publish_until(killed_at + secs(5), is_down);
         let measured_from = cluster.now;
         cluster.publish_until(secs(15), is_down);
-        cluster.run_until(restarted_at);
+        cluster.run_until(reconnected_at);
         let live_nodes: Vec<usize> = (0..NODE_COUNT).filter(|&node| !is_down(node)).collect();
         for node in &live_nodes {
             // The last items of a down node may not have reached any other node, so only live origins are checked.
@@ -133,7 +135,7 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
         );
         assert_eq!(hubs[2], 1);
         assert_eq!([hubs[52], hubs[53]], [20, 52]);
-        cluster.run_until(restarted_at + secs(2));
+        cluster.run_until(reconnected_at + secs(2));
         assert!(cluster.has_converged(), "two seconds after the return");
         cluster.run_until(secs(60));
         let default_hubs = (0..NODE_COUNT).map(|node| cluster.nodes[0].groups.default_hub(node));
@@ -189,7 +191,7 @@ fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
         assert!(is_left(roots[0]) && !is_left(roots[1]), "{roots:?}");
         cluster.run_until(heal_at + secs(2));
         assert!(cluster.has_converged(), "two seconds after the heal");
-        // After a pause, the hubs need a few rounds to agree on a new schedule.
+        // After two seconds without new items, the hubs need a few rounds to agree on a new schedule.
         cluster.publish_until(heal_at + secs(4), |_| false);
         let measured_from = cluster.now;
         cluster.publish_until(heal_at + secs(7), |_| false);

@@ -1,4 +1,6 @@
 //! Tests of restarts in an idle cluster, where no regular traffic reveals a restart to the other nodes.
+//!
+//! Nodes exchange items through a *hub*, initially node 0. If the hub is down, the next node takes over.
 
 use super::*;
 
@@ -39,6 +41,7 @@ impl Cluster<i64> {
 fn any_survivor_restores_all_restarted_nodes() {
     for windows in [WINDOWS, Windows::frugal(), Windows::swift()] {
         for combination in 0..3_usize.pow(5) {
+            // Each base-3 digit of `combination` is the outcome for one node.
             let nodes_with_outcome = |outcome| -> Vec<usize> {
                 let has_outcome =
                     |node: &usize| combination / 3_usize.pow(*node as u32) % 3 == outcome;
@@ -50,7 +53,8 @@ fn any_survivor_restores_all_restarted_nodes() {
             }
             let mut cluster = idle_cluster(5, windows);
             cluster.crash_nodes(&restarted_nodes, &down_nodes);
-            // Allow extra time for each dead hub candidate, which is suspected only after two unanswered probes.
+            // Allow extra time for each node that is down. The others may try it as their hub, and give up only after
+            // two unanswered probes.
             let bound = secs(4) + secs(4) * down_nodes.len() as u32;
             cluster.run_until(IDLE_AT + bound);
             let case = format!("{windows:?}: {restarted_nodes:?} restart, {down_nodes:?} are down");
@@ -63,10 +67,11 @@ fn any_survivor_restores_all_restarted_nodes() {
     }
 }
 
+/// The 100 nodes form ten groups of ten. The first node of a group is its hub, and the second is the hub's successor.
 #[test]
 fn restarted_hubs_and_successors_recover_in_a_two_level_cluster() {
-    let whole_group: Vec<usize> = (0..11).collect();
-    for restarted_nodes in [&[0, 1][..], &[0, 1, 50, 51], &whole_group] {
+    let first_group_and_next_hub: Vec<usize> = (0..11).collect();
+    for restarted_nodes in [&[0, 1][..], &[0, 1, 50, 51], &first_group_and_next_hub] {
         let mut cluster = idle_cluster(100, WINDOWS);
         cluster.crash_nodes(restarted_nodes, &[]);
         cluster.run_until(IDLE_AT + secs(4));
@@ -78,7 +83,8 @@ fn restarted_hubs_and_successors_recover_in_a_two_level_cluster() {
     }
 }
 
-/// Only the origin and the hub have the item, and the origin considers it delivered.
+/// When the hub restarts, only the publisher (node 3) and the hub have the item, and the publisher considers it
+/// delivered.
 #[test]
 fn acknowledged_item_is_resent_after_hub_restart() {
     let mut cluster = Cluster::<i64>::new(4, WINDOWS, 0);
