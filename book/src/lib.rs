@@ -1,9 +1,9 @@
-//! The simulator behind the book. It takes a request ([`RunRequest`]), runs a challenge's cluster in virtual time, and
-//! returns a response ([`RunResponse`]).
+//! The simulator behind the book, the website that presents the lessons. It takes a request ([`RunRequest`]), runs a
+//! challenge's cluster in virtual time, and returns a response ([`RunResponse`]).
 //!
-//! A simulated run is fully determined by its seed and its commands, so a web page of the book does not need to keep a
-//! cluster running. To inject a command, the page adds a line to the request and reruns the simulation. Everything
-//! before the command's time stays the same.
+//! A request can include *commands*, which inject a fault or a client request at a given time. A simulated run is fully
+//! determined by its request, so a web page of the book does not need to keep a cluster running. To inject a command,
+//! the page adds a line to the request and reruns the simulation. Everything before the command's time stays the same.
 //!
 //! ```
 //! let request = book::RunRequest {
@@ -13,7 +13,7 @@
 //!         {"at": 6, "do": "heal"}
 //!     "#
 //!     .to_owned(),
-//!     ..book::RunRequest::about("broadcast")
+//!     ..book::RunRequest::for_challenge("broadcast")
 //! };
 //! let response = book::respond(&request).expect("the request is valid");
 //! assert_eq!(response.verdict, "invalid", "flooding loses values in a partition");
@@ -24,17 +24,17 @@
 //!
 //! # Reading order
 //!
-//! Start with `question.rs` and `answer.rs`, which define the request and the response. `catalog/` lists the challenges
-//! and their steps (the successive implementations in a lesson). `own/` runs nodes that the reader has written.
-//! `pictures/` generates the pictures and numbers in the lessons.
+//! Start with `request.rs` and `response.rs`, which define the request and the response. `catalog/` lists the
+//! challenges and their steps (the successive implementations in a lesson). `own/` runs nodes that the reader has
+//! written. `pictures/` generates the pictures and numbers in the lessons.
 
-mod answer;
 pub mod catalog;
 mod network;
 mod own;
 pub mod pictures;
-mod question;
+mod request;
+mod response;
 
-pub use answer::{AnomalyExplanation, Event, Metric, RunResponse, respond};
 pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
-pub use question::RunRequest;
+pub use request::RunRequest;
+pub use response::{AnomalyExplanation, Event, Metric, RunResponse, respond};

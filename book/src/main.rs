@@ -36,8 +36,9 @@ fn main() -> ExitCode {
     }
 }
 
-/// Handles one line of input. This function is the entry point for web pages, which cannot let a program block on
-/// input. JavaScript calls it by name after [`main`] has returned.
+/// Handles one line of input, which is one turn in the page's [`Conversation`] with the simulator. A web page cannot
+/// let a program block on input, so it waits for [`main`] to return, and then calls this function by name for each
+/// line.
 #[cfg(target_family = "wasm")]
 #[expect(unsafe_code, reason = "a page finds the function by its name")]
 #[unsafe(no_mangle)]

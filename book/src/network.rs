@@ -10,13 +10,14 @@ pub(crate) enum Network {
     /// Maelstrom's model, which the official tests use. A node receives one message at a time, so an in-flight message
     /// delays all later messages to that node, including client requests.
     Maelstrom,
-    /// Each message arrives after its own latency, and a command in the schedule can hold, drop or deliver a single
-    /// message.
+    /// Each message arrives after its own latency, and a command in the run's schedule (its list of timed commands) can
+    /// hold, drop or deliver a single message.
     Independent,
 }
 
 impl Network {
-    /// Returns the schedule for a run on this network, or an error if a command requires the `Independent` model.
+    /// Returns the schedule for a run on this network. Fails if this is the `Maelstrom` model and a command requires
+    /// the `Independent` model.
     pub fn adapt_schedule(self, schedule: Schedule) -> Result<Schedule, String> {
         match self {
             Network::Maelstrom => schedule

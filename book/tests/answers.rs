@@ -1,4 +1,6 @@
 //! Tests the simulator's requests and responses natively, without a browser.
+//!
+//! A request selects a challenge and a *step*, one of the successive node implementations in that challenge's lesson.
 
 use book::{Conversation, RunRequest, RunResponse, catalog, respond};
 use eddy_bench::net::Latency;
@@ -24,6 +26,7 @@ fn simulate(challenge: &str, step: &str, commands: &str) -> RunResponse {
 #[test]
 fn correct_steps_pass_and_final_solutions_report_state() {
     for challenge in catalog::all() {
+        // The summary of a deliberately flawed step contains the word "Wrong".
         let is_correct = |step: &&catalog::Step| !step.summary.contains("Wrong");
         for step in challenge.steps.iter().filter(is_correct) {
             let response = simulate(challenge.name, &step.name, "");
@@ -63,8 +66,10 @@ fn partition_loses_values_with_flooding_but_not_with_retries() {
     );
 }
 
+/// A `Simulation` uses Maelstrom's network model by default, so a request for that model must give the same latency. In
+/// the `independent` model, messages do not queue behind each other, so the latency is lower.
 #[test]
-fn maelstrom_network_model_matches_plain_simulation_latency() {
+fn maelstrom_network_matches_default_simulation_latency() {
     let max_latency_ms = |network: &str| {
         let request = json!({
             "challenge": "broadcast", "step": "flood", "network": network, "brief": true,
@@ -96,6 +101,7 @@ fn command_does_not_affect_earlier_messages() {
     let [without_command, with_command] =
         ["", r#"{"at":6,"do":"kill","node":"n1"}"#].map(|commands| {
             let run = simulate("broadcast", "retry", commands);
+            // Column `t` of the recording's messages holds the microseconds between consecutive sends.
             let time_deltas = run.run["m"]["t"].as_array().expect("a column").clone();
             let mut sent_us = 0;
             let earlier_messages = time_deltas.iter().take_while(|delta| {

@@ -1,5 +1,8 @@
 //! Checks that the pictures, metrics, output and code in the lessons match the programs.
 //!
+//! A lesson is a challenge's README. Its `lesson.toml` defines simulated runs, and *claims* a verdict for each run and
+//! *step* (node implementation).
+//!
 //! `make pictures` updates all lessons, and `make pictures LESSON=broadcast` updates one.
 
 use std::collections::BTreeMap;
@@ -25,7 +28,7 @@ fn challenge_folders() -> Vec<PathBuf> {
     folders
 }
 
-/// This test also runs every command of every lesson, and checks each result against `lesson.toml`.
+/// This test also runs every `make lesson-NAME` command of every lesson, and checks each result against `lesson.toml`.
 #[test]
 fn lesson_pictures_and_metrics_match_their_runs() {
     let mut problems = Vec::new();
@@ -154,7 +157,7 @@ fn false_or_unchecked_claim_is_an_error() {
 }
 
 #[test]
-fn run_list_includes_scenarios() {
+fn run_list_shows_names_and_settings() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/lin-kv");
     let runs = list_runs(&folder).unwrap();
     assert!(runs.starts_with("RUN=copies "), "{runs}");
@@ -164,6 +167,7 @@ fn run_list_includes_scenarios() {
 #[test]
 fn replay_prints_responses_metrics_and_the_verdict() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../challenges/lin-kv");
+    // The run `copies` has a stale read, which the step `primary` fixes.
     let stale_read_output = replay(&folder, "copies", None).unwrap();
     for expected in [
         r#"{"type":"read_ok","value":1}"#,
@@ -174,6 +178,7 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     }
     let fixed_output = replay(&folder, "copies", Some("primary")).unwrap();
     assert!(fixed_output.contains("Verdict: valid"), "{fixed_output}");
+    // `small-raft` is an alias of the step `simple`.
     let alias_output = replay(&folder, "small-raft", None).unwrap();
     assert!(alias_output.contains("step simple"), "{alias_output}");
     let unknown_run_error = replay(&folder, "paxos", None).unwrap_err();
@@ -183,7 +188,9 @@ fn replay_prints_responses_metrics_and_the_verdict() {
     );
 }
 
-/// Returns the `[[run]]` table of the lin-kv lesson that reproduces Figure 8 of the Raft paper.
+/// Returns the `[[run]]` table of the lin-kv lesson that reproduces Figure 8 of the Raft paper. That run is an
+/// *attack*: a sequence of operations and faults that overwrites a committed entry. The token in its `shrunk` field
+/// selects the minimized sequence.
 fn figure_8_run() -> toml::Table {
     let lesson_toml = include_str!("../../challenges/lin-kv/lesson.toml");
     let lesson_toml: toml::Table = lesson_toml.parse().unwrap();

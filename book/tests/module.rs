@@ -1,4 +1,4 @@
-//! Checks that the WebAssembly module gives the same responses as the native program.
+//! Checks that the book's simulator gives the same responses as a WebAssembly module and as a native program.
 
 #[path = "rig/module.rs"]
 mod module;

@@ -16,7 +16,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 /** @typedef {{ name: string, workload: string, requests: Spec[], steps: Step[] }} Challenge */
 
 /**
- * A question; see `question.rs`.
+ * A request; see `request.rs`.
  * @typedef {Partial<Setting> & { challenge: string, step?: string, seed?: number, commands?: string, faults?: string[],
  *   concurrency?: number, availability?: string, options?: Record<string, string>, own?: boolean, brief?: boolean,
  *   network?: 'maelstrom' | 'independent', shrunk?: string }} Question
@@ -25,7 +25,7 @@ import { by } from '../../../maelstrom/src/report/assets/cluster/dom.js';
 /** @typedef {{ kind: string, text: string, disproves_solution: boolean }} Warning */
 
 /**
- * An answer; see `answer.rs`.
+ * A response; see `response.rs`.
  * @typedef {object} Answer
  * @property {string} [error]  why there is no answer; nothing else is there then
  * @property {number} [line]  the line of the reader's code that caused the error

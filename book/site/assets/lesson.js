@@ -19,7 +19,7 @@ import { compare } from './verdict.js';
  */
 
 /**
- * The lesson's `lesson.toml`; see `script.rs`.
+ * The lesson's `lesson.toml`; see `lesson/spec.rs`.
  * @typedef {object} About
  * @property {string} challenge
  * @property {{ name: string, run: string, note: string | null }[]} steps

@@ -25,11 +25,12 @@ const STYLES: [&str; 4] = [
 /// The file name of the WebAssembly decompressor, which is built in the same directory as the simulator.
 const DECOMPRESSOR_FILE: &str = "book-unpack.wasm";
 
-/// The size of the LZMA dictionary in bytes. The dictionary is large enough for the whole WebAssembly module.
-/// Decompression needs this much memory.
+/// The size of the LZMA dictionary in bytes, which is also the memory that decompression needs. It is large enough for
+/// the simulator's whole WebAssembly module.
 const DICTIONARY_SIZE: u32 = 8 << 20;
 
-/// Writes the assets to the root of the site. A draft build uses faster, weaker compression.
+/// Writes the assets to `out_dir`, the root of the site. `module` is the path of the simulator's WebAssembly module. A
+/// draft build uses faster, weaker compression.
 pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -> Result<()> {
     let styles = STYLES
         .iter()
@@ -44,7 +45,7 @@ pub fn write(repository: &Path, module: &Path, out_dir: &Path, is_draft: bool) -
     let simulator = lzma(&read(module)?, if is_draft { 0 } else { 9 })?;
     fs::write(out_dir.join("unpack.wasm.gz"), &decompressor)?;
     fs::write(out_dir.join("clusters.wasm.lzma"), &simulator)?;
-    // Pages opened from a `file:` URL load the same two files from a script instead.
+    // Pages opened from a `file:` URL cannot fetch files, so they load the same two files from a script instead.
     let encoded_modules =
         [decompressor, simulator].map(|compressed| BASE64_STANDARD.encode(compressed));
     let script = format!("globalThis.CLUSTERS = {};\n", json!(encoded_modules));

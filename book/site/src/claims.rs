@@ -1,4 +1,6 @@
-//! Checks the lessons against the compiled simulator, which is the program that readers will run.
+//! Checks the claims in each `lesson.toml` against the simulator's WebAssembly module, which is the program that
+//! readers will run. A lesson claims that its steps (node implementations) exist, and that each of its scenarios
+//! produces a given verdict.
 
 use std::io::Write;
 use std::path::Path;

@@ -40,8 +40,9 @@ impl Sources {
         Ok(Sources(sources))
     }
 
-    /// Returns the location at which `code` starts, ignoring indentation.
-    pub fn find(&self, code: &str) -> Option<Location> {
+    /// Returns the location at which the excerpt `code` starts in any of the files, ignoring indentation. Only the part
+    /// before the first `// …` marker is compared.
+    pub fn find_excerpt(&self, code: &str) -> Option<Location> {
         let first_part = code.split(ELLIPSIS).next()?;
         self.0
             .iter()
@@ -50,7 +51,7 @@ impl Sources {
 
     /// Returns the location in `file` of the first Rust item in `items`. The items are separated by blank lines, and
     /// need not be adjacent in the file.
-    pub fn find_items(&self, file: &Path, items: &str) -> Option<Location> {
+    pub fn find_first_item(&self, file: &Path, items: &str) -> Option<Location> {
         let (file, text) = self.0.iter().find(|(path, _)| path.ends_with(file))?;
         locate_in(file, text, items.split("\n\n").next()?)
     }
@@ -83,11 +84,11 @@ mod tests {
                 line,
             })
         };
-        assert_eq!(sources.find("b();\n\nc();"), location(2));
-        assert_eq!(sources.find("b();\n// …\nd();"), location(2));
-        assert_eq!(sources.find("b();\nd();"), None);
-        assert_eq!(sources.find("c(1);"), None);
-        assert_eq!(sources.find_items(&file, "c();\n\nb();"), location(4));
-        assert_eq!(sources.find_items(Path::new("main.rs"), "c();"), None);
+        assert_eq!(sources.find_excerpt("b();\n\nc();"), location(2));
+        assert_eq!(sources.find_excerpt("b();\n// …\nd();"), location(2));
+        assert_eq!(sources.find_excerpt("b();\nd();"), None);
+        assert_eq!(sources.find_excerpt("c(1);"), None);
+        assert_eq!(sources.find_first_item(&file, "c();\n\nb();"), location(4));
+        assert_eq!(sources.find_first_item(Path::new("main.rs"), "c();"), None);
     }
 }

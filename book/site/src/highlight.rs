@@ -8,7 +8,10 @@ const KEYWORDS: [&str; 32] = [
     "return", "self", "Self", "struct", "trait", "true", "use", "where", "while",
 ];
 
-/// A token's CSS class and its length in bytes.
+/// The CSS class of a string literal.
+const STRING_CLASS: &str = "text";
+
+/// A token's CSS class (`None` if it is not highlighted) and its length in bytes.
 type Token = (Option<&'static str>, usize);
 
 /// Returns Rust code as HTML.
@@ -58,7 +61,7 @@ fn next_token(code: &str) -> Token {
             is_closing_quote
         });
         return (
-            Some("text"),
+            Some(STRING_CLASS),
             end.map_or(code.len(), |(offset, _)| offset + 1),
         );
     }

@@ -1,7 +1,10 @@
-//! Renders Markdown as HTML. Links are rewritten for the site, code excerpts link to their source, and commands become
-//! buttons.
+//! Renders Markdown as HTML. Links are rewritten for the site, code excerpts link to their source, and
+//! `make lesson-NAME` commands become buttons.
+//!
+//! Such a command replays a *scenario*, a simulated run that the lesson's `lesson.toml` defines. It can select a
+//! *step*, one of the lesson's node implementations.
 
-mod script;
+mod spec;
 
 use std::collections::BTreeMap;
 
@@ -11,8 +14,8 @@ use pulldown_cmark::{
     CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd, html::push_html,
 };
 
-use self::script::Command;
-pub use self::script::LessonSpec;
+use self::spec::Command;
+pub use self::spec::LessonSpec;
 use crate::excerpt::Location;
 use crate::highlight;
 
@@ -21,8 +24,8 @@ pub trait Resolver {
     /// Returns the site URL for a relative link.
     fn resolve_link(&mut self, link: &str) -> String;
 
-    /// Returns the source location of `current_code_block` and the URL of the page for that source file. `file` is the
-    /// path in the code block's info string.
+    /// Returns the source location of the excerpt `code`, and the URL of the page for that source file. `file` is the
+    /// path after the code block's opening fence, if there is one. Returns `None` if the excerpt is not found.
     fn locate_excerpt(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)>;
 }
 
@@ -45,7 +48,8 @@ pub fn render(text: &str, resolver: &mut dyn Resolver) -> RenderedMarkdown {
 
 /// Renders a lesson, with a button for each step's heading and for each command that replays a scenario.
 ///
-/// Fails if the text does not match `spec`, the lesson's `lesson.toml`, in a heading, a run name or a step name.
+/// `spec` is the lesson's `lesson.toml`. Fails if the text lacks a heading that `spec` names, or if a command names a
+/// run or step that `spec` does not define.
 pub fn render_lesson(
     text: &str,
     spec: &LessonSpec,
@@ -59,8 +63,8 @@ pub fn render_lesson(
     Ok(writer.finish())
 }
 
-/// Renders part of a lesson as a hint on the editor page, which is in the same directory as the lesson. Commands become
-/// links to the lesson.
+/// Renders part of a lesson as a hint on the page where readers write their own node. That page is in the same
+/// directory as the lesson. Commands become links to the lesson.
 pub fn render_hint(text: &str, spec: &LessonSpec, resolver: &mut dyn Resolver) -> String {
     Writer::parse(text, CommandStyle::Links(spec), resolver)
         .finish()
@@ -89,7 +93,7 @@ struct Writer<'a, 't> {
     plain_text: String,
     /// How many times each heading ID has been used.
     heading_id_counts: BTreeMap<String, usize>,
-    /// The info string and the text of the current code block.
+    /// The info string (the text after the opening fence) and the content of the current code block.
     current_code_block: Option<(String, String)>,
 }
 

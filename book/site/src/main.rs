@@ -5,7 +5,7 @@
 //!
 //! - `site.rs` follows links and generates a page for each linked file;
 //! - `lesson.rs` renders a README, `excerpt.rs` locates its code excerpts, and `highlight.rs` highlights code;
-//! - `claims.rs` checks the lessons' steps and verdicts against the simulator;
+//! - `claims.rs` checks that the simulator has the lessons' node implementations and gives the expected verdicts;
 //! - `own.rs` builds the pages on which readers write their own node;
 //! - `page.rs` has the shared page layout;
 //! - `assets.rs` writes the shared assets, and runs `bundle.mjs` to bundle the scripts;

@@ -1,5 +1,5 @@
 //! Builds the pages on which readers write their own node. Each page has the task, an editor, the official tests, and
-//! the lesson's steps as hints.
+//! the lesson's steps (successive solutions) as hints.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 
-/// The challenges and the paths of their protocol descriptions, in Gossip Glomers order.
+/// The workloads of the Gossip Glomers challenges, in order, with the paths of their protocol descriptions.
 pub const CHALLENGES: [(&str, &str); 6] = [
     (
         "echo",
@@ -60,12 +60,13 @@ async function handle(request, cx) {
 pub struct Test {
     /// The number of the challenge, such as `3d`.
     pub name: String,
-    /// The cluster and load parameters, as fields of a simulator request.
+    /// The cluster and load parameters, as fields of a simulator request. The page's scripts call a request a question.
     question: BTreeMap<&'static str, serde_json::Value>,
     /// The performance targets of Fly.io's challenge, keyed by their names in `suites.toml`.
     targets: BTreeMap<String, f64>,
 }
 
+/// The content of `maelstrom/suites.toml`, which defines the test of each challenge.
 #[derive(Deserialize)]
 struct Suites {
     suite: Vec<Suite>,
@@ -73,7 +74,9 @@ struct Suites {
 
 #[derive(Deserialize)]
 struct Suite {
+    /// The number of the official challenge, or `None` if the suite is not an official test.
     challenge: Option<String>,
+    /// The command-line options for `eddy test`.
     options: String,
     /// The performance targets of Fly.io's challenge.
     #[serde(default)]
@@ -189,7 +192,8 @@ pub struct Texts<'a> {
     pub hints: Vec<(&'a String, Markup)>,
 }
 
-/// Returns the content that appears next to the cluster view. `next` is the URL of the next workload's page.
+/// Returns the page's text and editor, which appear next to the animated view of the cluster. `next` is the URL of the
+/// next workload's page.
 pub fn render_content(texts: &Texts, next: Option<&str>) -> Markup {
     html! {
         div #parts role="group" aria-label="Parts of the challenge" data-next=[next] {

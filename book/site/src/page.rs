@@ -1,4 +1,5 @@
-//! The layout that all pages share: the HTML head, the navigation bar and the cluster view next to a lesson.
+//! The layout that all pages share: the HTML head, the navigation bar and the *cluster view*, the animated simulation
+//! next to a lesson.
 
 use std::path::Path;
 use std::str::FromStr;
@@ -42,14 +43,16 @@ pub struct Page<'a> {
     pub nav: Markup,
     /// The main content of the page.
     pub content: Markup,
-    /// The data for the page's scripts: the challenge and the runs that the text cites.
+    /// The data for the page's scripts: the challenge, and either its simulated runs or, on a page with an editor, its
+    /// `tests`. It is `None` for a page without a cluster view.
     pub page_data: Option<Json>,
 }
 
 impl Page<'_> {
     /// Returns the HTML of the page. `page_path` is the page's path within the site.
     ///
-    /// If `url` is `None`, the preview image has a relative URL, which most crawlers ignore.
+    /// `url` is the address at which the site is published. If it is `None`, the preview image has a relative URL,
+    /// which most crawlers ignore.
     pub fn render(self, page_path: &Path, url: Option<&SiteUrl>) -> String {
         let Page {
             title,

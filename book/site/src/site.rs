@@ -70,6 +70,7 @@ pub fn build(repository: &Path, options: &Options) -> Result<usize> {
         site.write_file(&file)
             .with_context(|| format!("{}", file.display()))?;
     }
+    // Add one for the index page.
     Ok(site.seen.len() + 1)
 }
 
@@ -103,9 +104,10 @@ struct FileResolver<'a, 'b> {
     site: &'a mut Site<'b>,
     /// The file that contains the text. Links are relative to this file.
     file: &'a Path,
-    /// The page that displays the text, given as its own path or as the path of its source file. Generated URLs are
-    /// relative to this path.
+    /// The page that displays the text. Generated URLs are relative to this path. Only its directory matters, so the
+    /// path of the page's Markdown source works too.
     page: &'a Path,
+    /// The source files in which to locate code excerpts, or `None` if excerpts get no links.
     sources: Option<Sources>,
 }
 
@@ -117,8 +119,8 @@ impl Resolver for FileResolver<'_, '_> {
     fn locate_excerpt(&mut self, file: Option<&str>, code: &str) -> Option<(Location, String)> {
         let sources = self.sources.as_ref()?;
         let location = match file {
-            Some(file) => sources.find_items(Path::new(file), code)?,
-            None => sources.find(code)?,
+            Some(file) => sources.find_first_item(Path::new(file), code)?,
+            None => sources.find_excerpt(code)?,
         };
         let folder = self.site.repository.join(self.file.parent()?);
         let file = location.file.strip_prefix(&folder).ok()?.to_owned();
@@ -219,8 +221,8 @@ impl Site<'_> {
                 )
             })
             .collect();
-        let lesson_index = own::CHALLENGES.iter().position(|(task, _)| *task == name);
-        let next = lesson_index.and_then(|lesson_index| own::CHALLENGES.get(lesson_index + 1));
+        let challenge_index = own::CHALLENGES.iter().position(|(task, _)| *task == name);
+        let next = challenge_index.and_then(|index| own::CHALLENGES.get(index + 1));
         let next_page = next.map(|(next, _)| format!("../{next}/own.html"));
         let texts = own::Texts {
             tasks,
@@ -229,7 +231,7 @@ impl Site<'_> {
             api,
             hints,
         };
-        let content = Page {
+        let editor_page = Page {
             title: &format!("Your own {name} · Glomers"),
             description: &format!(
                 "Write a {name} node in JavaScript, and run the official tests in your browser."
@@ -247,7 +249,7 @@ impl Site<'_> {
                 "start": own::STARTER_CODE,
             })),
         };
-        self.write_page(&page, content)
+        self.write_page(&page, editor_page)
     }
 
     /// Renders text from `file` for display on `page`.
@@ -275,7 +277,7 @@ impl Site<'_> {
         self.write_page(Path::new("index.html"), page)
     }
 
-    /// Returns the URLs of lesson 0, the glossary and the README, relative to `page`.
+    /// Returns the URLs of lesson 0 (the introduction), the glossary and the README, relative to `page`.
     fn common_links(&mut self, page: &Path) -> Links {
         let mut link = |target| self.resolve_link(Path::new("index"), page, target);
         Links {

@@ -11,7 +11,8 @@ use std::process::Command;
 
 use module::skipped;
 
-const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
+/// The names under which Chromium may be installed.
+const CHROMIUM_NAMES: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
 
 fn book_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
@@ -59,7 +60,7 @@ fn scripts_pass_format_checks_type_checks_and_lints() {
 #[test]
 #[ignore = "needs browsers; `make ci` runs it"]
 fn pages_work_in_browsers() {
-    if std::env::var_os("EDDY_BROWSER").is_none() && !BROWSERS.into_iter().any(is_on_path) {
+    if std::env::var_os("EDDY_BROWSER").is_none() && !CHROMIUM_NAMES.into_iter().any(is_on_path) {
         return skipped("pages need chromium on the PATH, or its path in EDDY_BROWSER");
     }
     if !has_packages() {
@@ -76,8 +77,8 @@ fn pages_work_in_browsers() {
         skipped("the smoke test in WebKit needs WebKitWebDriver and Xvfb on the PATH");
     }
     let site = tempfile::tempdir().unwrap();
-    // A draft build does not check verdicts. That is fine here, because the page tests run every scenario of every
-    // lesson.
+    // A draft build does not check that the lessons' simulations give the expected verdicts. That is fine here, because
+    // the page tests run all of those simulations.
     assert_succeeds(book_site_command(Path::new(".."), &module, site.path()).arg("--draft"));
     assert_succeeds(
         Command::new("node")
@@ -86,6 +87,8 @@ fn pages_work_in_browsers() {
     );
 }
 
+/// A step is one of a lesson's node implementations. The kafka lesson has no step `paxos`, and step `flood` of the
+/// broadcast lesson is valid in a run without faults.
 #[test]
 #[ignore = "needs WebAssembly; `make ci` runs it"]
 fn build_fails_for_an_unknown_step_or_a_wrong_verdict() {

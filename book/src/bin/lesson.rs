@@ -1,4 +1,5 @@
-//! `glomers-lesson`: replays the runs that a lesson cites. `make lesson-NAME` calls it.
+//! `glomers-lesson`: replays the simulated runs that a lesson cites, optionally with another of the lesson's steps
+//! (node implementations). `make lesson-NAME` calls it.
 
 use std::io::{self, Write};
 use std::path::PathBuf;

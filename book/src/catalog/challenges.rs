@@ -1,4 +1,6 @@
 //! The list of challenges. Add an entry here for each new challenge.
+//!
+//! A challenge's lesson presents a sequence of node implementations, called *steps*.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -37,7 +39,8 @@ pub fn all() -> Vec<Challenge> {
         challenge(
             "echo",
             workload::Echo,
-            // The `by_hand` step is a standalone program, so it cannot run in the simulator.
+            // The lesson's `by_hand` step is not listed, because it is a standalone program that cannot run in the
+            // simulator.
             vec![Step::new(
                 "runtime",
                 "The runtime, which calls the node",
@@ -196,8 +199,9 @@ fn lin_kv_steps() -> Vec<Step> {
         let options = Options::with_request_timeout(REQUEST_TIMEOUT);
         step.node(cx, || Ok(disk), options)
     });
-    // This step opens a disk that it does not use, so that it gets the same random numbers as step `simple`. The two
-    // steps then behave identically until this one commits an entry without checking its term.
+    // This step opens a disk that it does not use. Step `simple` opens one too, and opening a disk consumes random
+    // numbers. Both steps thus get the same random numbers, and behave identically until this one commits an entry
+    // without checking its term.
     let flawed_step = step_with_disks(
         "no-term-check",
         "The one-file Raft without the term check. Wrong: a committed entry can be overwritten",

@@ -1,4 +1,4 @@
-//! The catalog of challenges, with the steps and default settings of their lessons.
+//! The catalog of challenges, with the steps (successive node implementations) and default settings of their lessons.
 
 mod challenges;
 
@@ -87,7 +87,7 @@ pub fn challenge(name: &str) -> Result<Challenge, String> {
 }
 
 impl Challenge {
-    /// Removes and returns the named step, or the last step if `name` is `None`.
+    /// Removes and returns the named step, or the last step if `name` is `None`. Fails if there is no such step.
     pub(crate) fn take_step(&mut self, name: Option<&str>) -> Result<Step, String> {
         let index = match name {
             None => self.steps.len().checked_sub(1),

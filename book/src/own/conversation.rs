@@ -11,19 +11,20 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json, json};
 
 use super::remote_host::{Mailbox, RemoteHost};
-use crate::answer::{RunResponse, prepare, respond_resolved, validate};
 use crate::catalog;
 use crate::network::Network;
-use crate::question::{Resolved, RunRequest};
+use crate::request::{Resolved, RunRequest};
+use crate::response::{RunResponse, prepare, respond_resolved, validate};
 
 /// The request line that asks for the list of challenges.
 const CATALOG_REQUEST: &str = r#""catalog""#;
 
 /// Handles requests, one per line. The line `"catalog"` requests the [challenges](catalog::all).
 ///
-/// With `"network":"maelstrom"`, the run uses the network model of the official tests. The default is `independent`.
-/// With `"shrunk":TOKEN`, the run includes only the operations and faults that the token selects. The shrinker prints
-/// such tokens.
+/// With `"network":"maelstrom"`, the run uses the network model of the official tests, in which messages to one node
+/// queue behind each other. In the default model, `independent`, they do not. With `"shrunk":TOKEN`, the run includes
+/// only the operations and faults that the token selects. Such tokens come from the shrinker, which minimizes a failing
+/// run.
 ///
 /// If the caller [executes the nodes itself](RunRequest::own), the simulator first returns an
 /// [`EventBatch`](super::EventBatch). The caller replies with the nodes' output, a [`NodeOutput`](super::NodeOutput).
@@ -81,7 +82,8 @@ impl Conversation {
                     suspended.mailbox.borrow_mut().output = Some(output);
                     return self.resume(suspended);
                 }
-                // A line that is not node output must be a new request, which abandons the suspended run.
+                // A line that is not node output must be a new request, which abandons the suspended run and is handled
+                // below. If the line is not a request either, report why it is not valid node output.
                 Err(problem) => Request::parse(line).map_err(|_| problem)?,
             };
         }

@@ -1,4 +1,5 @@
-//! A host that delegates the execution of nodes to the caller of a `Conversation`.
+//! A host is the part of the simulator that executes nodes. This host delegates that job to the *caller*, the program
+//! (such as a web page) that talks to the simulator through a `Conversation`.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -55,7 +56,7 @@ pub struct NodeOutput {
     /// The nodes that exited on their own, each with the reason.
     #[serde(default)]
     pub ended: Vec<(usize, String)>,
-    /// When the next timer is due, in microseconds.
+    /// When the next timer of any node is due, in microseconds since the cluster started, or `None` if no timer is set.
     #[serde(default)]
     pub wake: Option<u64>,
 }
@@ -74,11 +75,12 @@ pub(super) struct RemoteHost {
     /// The number of times that any node has started. It is used to derive a different seed for each start.
     start_count: u64,
     now: Duration,
-    /// The events that have not been sent to the caller yet.
+    /// The events for the nodes that have not been sent to the caller yet.
     unsent_events: Vec<(usize, NodeEvent)>,
     /// Whether the host is waiting for the nodes' output. Virtual time does not advance until the output arrives.
     is_awaiting_output: bool,
-    events: VecDeque<Event>,
+    /// The nodes' messages and exits that have not been returned to the simulator yet.
+    output_events: VecDeque<Event>,
     /// When the next timer of any node is due.
     next_timer: Option<Duration>,
     stderr: Vec<StderrLine>,
@@ -95,7 +97,7 @@ impl RemoteHost {
             now: Duration::ZERO,
             unsent_events: Vec::new(),
             is_awaiting_output: false,
-            events: VecDeque::new(),
+            output_events: VecDeque::new(),
             next_timer: None,
             stderr: Vec::new(),
             round_trips: 0,
@@ -131,10 +133,10 @@ impl RemoteHost {
         self.stderr
             .extend(log.map(|(node, text)| StderrLine { node, at, text }));
         let lines = output.lines.into_iter();
-        self.events
+        self.output_events
             .extend(lines.map(|(node, line)| Event::Line { node, line }));
         let exits = output.ended.into_iter();
-        self.events
+        self.output_events
             .extend(exits.map(|(node, report)| Event::Exited { node, report }));
     }
 
@@ -175,7 +177,7 @@ impl Host for RemoteHost {
             if self.is_awaiting_output {
                 return Poll::Pending;
             }
-            if let Some(event) = self.events.pop_front() {
+            if let Some(event) = self.output_events.pop_front() {
                 return Poll::Ready(Ok(event));
             }
             let next_timer = self

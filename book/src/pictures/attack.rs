@@ -1,8 +1,9 @@
 //! Searches for a small attack, a sequence of operations and faults that overwrites a committed log entry.
 //!
 //! A lesson pins its attack in `lesson.toml`, so that a replay needs only one run and every implementation is tested
-//! against the same attack. This search finds a replacement when a change to the adversary or the nodes breaks the
-//! pinned attack.
+//! against the same attack. This search finds a replacement when a code change breaks the pinned attack. For each seed,
+//! it runs the *adversary*, a nemesis that adapts its faults to the run. If an entry is overwritten, the search
+//! *shrinks* the run by removing the operations and faults that are not needed.
 
 use anyhow::{Error, ensure};
 use eddy_bench::simulation::{Reduction, Run, shrink_replays};
@@ -10,8 +11,8 @@ use eddy_bench::trace::adversary_moves;
 
 use super::overwrite::Overwrite;
 use super::spec::LessonRun;
-use crate::answer::run_simulation;
-use crate::question::Resolved;
+use crate::request::Resolved;
+use crate::response::run_simulation;
 
 /// The maximum number of seeds to try.
 const MAX_SEEDS: u64 = 2000;
@@ -20,15 +21,16 @@ const MAX_SEEDS: u64 = 2000;
 /// attack.
 const CANDIDATE_COUNT: usize = 5;
 
-/// The budget for shrinking one attack, as a multiple of the cost of running the attack once. The shrinker never
-/// exceeds this budget.
+/// The budget for shrinking one attack, as a multiple of the cost of running the attack once.
 const SHRINK_BUDGET: u64 = 1000;
 
 /// A shrunk run that overwrites a committed entry.
 struct Attack {
     seed: u64,
+    /// The operations and faults that remain after shrinking.
     reduction: Reduction,
-    /// The number of operations and adversary moves. Smaller attacks are easier to follow in the book.
+    /// The number of operations plus the number of the adversary's actions. Smaller attacks are easier to follow in the
+    /// book.
     size: usize,
 }
 
@@ -36,7 +38,8 @@ struct Attack {
 ///
 /// # Errors
 ///
-/// Returns an error if the run cannot be simulated, or if no seed gives an attack that matches the lesson's claims.
+/// Returns an error if the run cannot be simulated, or if no seed gives an attack that produces the verdicts that the
+/// lesson expects.
 pub(super) fn suggest_replacement(
     challenge: &str,
     lesson_run: &LessonRun,
@@ -63,7 +66,7 @@ pub(super) fn suggest_replacement(
 }
 
 /// Runs and shrinks the attack for `seed`. Returns the result only if it overwrites a committed entry and every step
-/// gets the verdict that the lesson expects.
+/// (node implementation) gets the verdict that the lesson expects.
 fn find_attack(
     challenge: &str,
     lesson_run: &LessonRun,

@@ -1,13 +1,13 @@
 //! Rewrites the fenced code blocks of a README, and finds the `make lesson-NAME` commands in its text.
 
-/// The prefix of every command that replays a run.
+/// The prefix of every command that replays one of a lesson's simulated runs.
 const COMMAND_PREFIX: &str = "make lesson-";
 
 /// A command that replays a run.
 #[derive(Debug, PartialEq)]
 pub(super) struct Command<'a> {
     pub run: &'a str,
-    /// The value of `STEP=`, which overrides the run's step.
+    /// The value of `STEP=`, which selects a step (node implementation) other than the run's default.
     pub step: Option<&'a str>,
 }
 
@@ -39,8 +39,8 @@ pub(super) fn commands(readme: &str) -> impl Iterator<Item = &str> {
 
 /// Replaces the content of fenced blocks.
 ///
-/// `generate` receives the info string and the content of each block. It returns the new content without a final line
-/// break, or `None` to keep the block.
+/// `generate` receives the info string (the text after the opening fence) and the content of each block. It returns the
+/// new content without a final line break, or `None` to keep the block.
 pub(super) fn rewrite(
     readme: &str,
     mut generate: impl FnMut(&str, &str) -> Result<Option<String>, String>,

@@ -18,6 +18,8 @@ const BOTTOM_MARGIN: f64 = 92.0;
 /// Half the height of the bar that shows a node's state.
 pub(super) const HALF_BAR_HEIGHT: f64 = 14.0;
 
+/// The geometry of the lanes. Time runs to the right, `first` is the y coordinate of the first lane, and `pitch` is the
+/// distance between lanes. `LANES.across(index)` returns a lane's y coordinate.
 pub(super) const LANES: Lanes = Lanes {
     time: TimeAxis::Right,
     first: 58.0,
@@ -62,13 +64,15 @@ impl Canvas {
     /// Draws labeled time ticks. They are at least 10 ms apart, and the spacing grows with the picture's duration.
     pub fn draw_time_ticks(&mut self) {
         let (start, end) = (*self.span.start(), *self.span.end());
-        let steps = [
+        let spacings_us = [
             10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000, 2_000_000, 5_000_000,
         ];
-        let step = steps.into_iter().find(|step| (end - start) / step <= 9);
-        let step = step.unwrap_or(10_000_000);
-        let first_tick = (start + step - 1).div_euclid(step);
-        for time_us in (first_tick..=end.div_euclid(step)).map(|tick| tick * step) {
+        let spacing_us = spacings_us
+            .into_iter()
+            .find(|spacing_us| (end - start) / spacing_us <= 9)
+            .unwrap_or(10_000_000);
+        let first_tick = (start + spacing_us - 1).div_euclid(spacing_us);
+        for time_us in (first_tick..=end.div_euclid(spacing_us)).map(|tick| tick * spacing_us) {
             let x = self.x(time_us);
             LANES.tick(&mut self.svg, x, 14.0..self.axis_y);
             let label = format!("{} ms", time_us / 1000);
@@ -86,8 +90,8 @@ impl Canvas {
         self.svg.text("small", (16.0, y + 19.0), note);
     }
 
-    /// Draws a message that never reached lane `to`, with a cross at its end if `is_crossed` is set. Returns the end of
-    /// the line.
+    /// Draws a message that never reached lane `to`, as a line that stops short of that lane. If `is_crossed` is set,
+    /// the line ends in a cross. Returns the position of the line's end.
     pub fn draw_lost_message(
         &mut self,
         class: &str,

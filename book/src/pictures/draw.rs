@@ -1,4 +1,5 @@
-//! Draws how a value propagates through the cluster.
+//! Draws how a value propagates through the cluster. Each node is a horizontal *lane*, and time runs to the right. A
+//! bar on a lane shows whether the node has the value, is waiting to forward it, or never gets it.
 
 use super::canvas::{Canvas, HALF_BAR_HEIGHT, LANES, LEFT, RIGHT};
 use super::scene::{Lane, Message, Role, Scene};
@@ -7,7 +8,7 @@ use super::scene::{Lane, Message, Role, Scene};
 const CHAR_WIDTH: f64 = 8.6;
 /// The approximate width of a bold character, in pixels.
 const BOLD_CHAR_WIDTH: f64 = 9.8;
-/// The minimum delay, in microseconds, between a node receiving and forwarding the value. Shorter delays are not drawn.
+/// A node's wait between receiving and forwarding the value is drawn only if it lasts at least this many microseconds.
 const MIN_WAIT_US: i64 = 20_000;
 
 /// Returns the picture as a standalone SVG document.

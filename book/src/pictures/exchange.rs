@@ -1,4 +1,5 @@
-//! Draws the messages that nodes, services and clients exchange during a short interval.
+//! Draws the messages that nodes, services and clients exchange during a short interval. Each node or service is a
+//! horizontal *lane*, and time runs to the right.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -11,6 +12,21 @@ use serde_json::Value as Json;
 use super::canvas::{Canvas, HALF_BAR_HEIGHT, LANES, LEFT, RIGHT};
 use super::fault::Fault;
 
+/// The CSS class of a bar that shows a fault.
+const FAULT_BAR_CLASS: &str = "never";
+/// The CSS class of the text on a fault's bar.
+const FAULT_TEXT_CLASS: &str = "never-text";
+/// The CSS class of a bar that shows a node's state.
+const STATE_BAR_CLASS: &str = "has";
+/// The CSS class of the arrow for a message with a label.
+const LABELED_ARROW_CLASS: &str = "carries";
+/// The CSS class of the faint arrow for a message without a label.
+const UNLABELED_ARROW_CLASS: &str = "other";
+/// The CSS classes of the label on a reply to a client. `halo` outlines text so that it is legible over lines.
+const REPLY_LABEL_CLASSES: &str = "waits-text halo";
+/// The CSS classes of the label on a lost message.
+const LOST_LABEL_CLASSES: &str = "never-text halo";
+
 /// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -22,9 +38,11 @@ pub(super) struct Exchange {
     /// below the name.
     lanes: Vec<String>,
     /// The start time of the picture, in seconds since the history began.
-    from: f64,
+    #[serde(rename = "from")]
+    start_secs: f64,
     /// The duration that the picture covers, in milliseconds.
-    until_ms: u32,
+    #[serde(rename = "until-ms")]
+    duration_ms: u32,
     /// The message labels, as pairs of a condition and a template. The first matching pair applies, and a message
     /// without a label is drawn faintly.
     ///
@@ -40,8 +58,8 @@ impl Exchange {
     /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
         let table = run.message_table();
-        let origin_us = (self.from * 1e6) as i64;
-        let span = 0..=i64::from(self.until_ms) * 1000;
+        let origin_us = (self.start_secs * 1e6) as i64;
+        let span = 0..=i64::from(self.duration_ms) * 1000;
         let mut drawing = Drawing {
             exchange: self,
             table: &table,
@@ -85,7 +103,7 @@ impl Exchange {
         Ok(drawing.canvas.svg.finish())
     }
 
-    /// Returns a message's label.
+    /// Returns a message's label, or `None` if no condition in `texts` matches.
     fn label_text(&self, table: &MessageTable, row: &MessageRow) -> Option<String> {
         let body: Json = serde_json::from_str(table.body(row)).ok()?;
         let mut rules = self.texts.iter();
@@ -126,6 +144,7 @@ struct Drawing<'a> {
     canvas: Canvas,
     /// The index of each lane, keyed by endpoint name.
     lane_indexes: BTreeMap<&'a str, usize>,
+    /// The time interval that the picture covers, in microseconds since `origin_us`.
     span: RangeInclusive<i64>,
 }
 
@@ -151,7 +170,7 @@ impl Drawing<'_> {
                 let point = self.canvas.point_on_lane(lane, time_us);
                 LANES.dot(&mut self.canvas.svg, "reply", point);
                 Some((
-                    "waits-text halo",
+                    REPLY_LABEL_CLASSES,
                     self.label_position(lane, point.along),
                     text?,
                 ))
@@ -165,19 +184,23 @@ impl Drawing<'_> {
                         to,
                         true,
                     );
-                    return Some(("never-text halo", (x + 14.0, y + 5.0), text));
+                    return Some((LOST_LABEL_CLASSES, (x + 14.0, y + 5.0), text));
                 };
                 if !is_shown(&sent_us) && !is_shown(&received_us) {
                     return None;
                 }
-                let class = if text.is_some() { "carries" } else { "other" };
+                let class = if text.is_some() {
+                    LABELED_ARROW_CLASS
+                } else {
+                    UNLABELED_ARROW_CLASS
+                };
                 let ends = [
                     self.canvas.point_on_lane(from, sent_us),
                     self.canvas.point_on_lane(to, received_us),
                 ];
                 LANES.message(&mut self.canvas.svg, class, ends, LEFT..RIGHT);
-                // Move the label away from the arrow's midpoint if the midpoint lies on a lane. Do the same if there
-                // are only two lanes, because the arrows then cross in the middle.
+                // The label normally goes at the arrow's midpoint. Move it toward the sender if the midpoint lies on a
+                // lane, or if there are only two lanes, because the arrows then cross in the middle.
                 let is_midpoint_crowded =
                     from.abs_diff(to) % 2 == 0 || self.lane_indexes.len() == 2;
                 let fraction = if is_midpoint_crowded { 0.3 } else { 0.5 };
@@ -212,7 +235,13 @@ impl Drawing<'_> {
             };
             for node in &fault.nodes {
                 if let Some(&lane) = self.lane_indexes.get(node.as_str()) {
-                    self.draw_bar("never", "never-text", lane, (start_us, end_us), text);
+                    self.draw_bar(
+                        FAULT_BAR_CLASS,
+                        FAULT_TEXT_CLASS,
+                        lane,
+                        (start_us, end_us),
+                        text,
+                    );
                 }
             }
         }
@@ -224,7 +253,7 @@ impl Drawing<'_> {
             return;
         };
         let faults = fault_intervals(run.history());
-        // The node, kind, start and end of each fault. A paused node keeps its state, but a killed node loses it.
+        // Collect the node, kind, start and end of each fault.
         let outages = faults.iter().flat_map(|fault| {
             let [start_us, end_us] = [fault.from, fault.to].map(|time| time.as_micros() as i64);
             let nodes = fault.nodes.iter();
@@ -247,10 +276,12 @@ impl Drawing<'_> {
                     .is_some_and(|field| *field == *expected_value);
                 (time_us, is_match.then(|| fill_template(template, &state)))
             });
+            // Each change has a time and the label of the bar from then on, or `None` if there is no bar.
             let mut changes: Vec<(i64, Option<String>)> = reports.collect();
             for &(_, fault, start_us, end_us) in outages.iter().filter(|(node, ..)| *node == name) {
                 let previous_change = changes.iter().rfind(|(time_us, _)| *time_us <= start_us);
                 let previous_text = previous_change.and_then(|(_, text)| text.clone());
+                // Both faults end the bar. After a pause the bar resumes, because a paused node keeps its state.
                 match fault {
                     "kill" => changes.push((start_us, None)),
                     "pause" => changes.extend([(start_us, None), (end_us, previous_text)]),
@@ -258,6 +289,7 @@ impl Drawing<'_> {
                 }
                 changes.sort_by_key(|(time_us, _)| *time_us);
             }
+            // Close the last bar with a change beyond the end of the picture.
             changes.push((i64::MAX / 2, None));
             let mut open_bar: Option<(i64, String)> = None;
             for (time_us, text) in changes {
@@ -266,7 +298,7 @@ impl Drawing<'_> {
                 }
                 if let Some((start_us, text)) = open_bar.take() {
                     let span = (start_us - self.origin_us, time_us - self.origin_us);
-                    self.draw_bar("has", "small", lane, span, &text);
+                    self.draw_bar(STATE_BAR_CLASS, "small", lane, span, &text);
                 }
                 open_bar = text.map(|text| (time_us, text));
             }

@@ -1,4 +1,5 @@
-//! Draws faults, and the links that they cut, in space-time diagrams.
+//! Draws faults, and the links that they cut, in space-time diagrams. Each node is a horizontal *lane*, and time runs
+//! to the right.
 
 use std::ops::RangeInclusive;
 
@@ -17,8 +18,8 @@ pub(super) struct Fault {
 }
 
 impl Fault {
-    /// Returns the faults that overlap `span`. `origin_us` is the time in the history that corresponds to time zero of
-    /// the picture.
+    /// Returns the faults that overlap `span`, the time interval of the picture. `lanes` names the nodes from top to
+    /// bottom. `origin_us` is the time in the history that corresponds to time zero of the picture.
     pub fn overlapping(
         run: &Run,
         lanes: &[&str],

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-/// The keywords that declare an item. `type` is omitted because it would make `Request` ambiguous: a node has both
-/// `enum Request` and `type Request = Request;`.
+/// The keywords that declare an item. `type` is omitted because it would make the name `Request` ambiguous: the source
+/// of a typical node has both `enum Request` and `type Request = Request;`.
 const KEYWORDS: [&str; 5] = ["fn", "struct", "enum", "trait", "const"];
 
 /// Returns the item called `name`, with its doc comment and attributes, and without its outer indentation.

@@ -1,4 +1,7 @@
 //! Runs a lesson's scenarios, checks its claims, and generates its pictures and the generated parts of its README.
+//!
+//! A lesson's `lesson.toml` defines scenarios in its `[[run]]` tables. A *claim* states the expected verdict and output
+//! of one scenario with one *step* (node implementation).
 
 use std::collections::BTreeMap;
 use std::convert::identity;
@@ -14,7 +17,8 @@ use super::spec::{Claim, LessonRun, Spec};
 use super::{attack, draw, items, metrics};
 use crate::network::Network;
 
-/// A README must contain this phrase if any of its runs does not use Maelstrom's network model.
+/// If any run of a lesson delivers messages independently instead of using Maelstrom's network model, the README must
+/// disclose that with this phrase.
 const INDEPENDENT_DELIVERY_PHRASE: &str = "delivered independently";
 
 /// The expected contents of a lesson's files.
@@ -73,6 +77,8 @@ impl Lesson {
                     )),
                 }
             }
+            // A run with an `overwrite` picture replays a stored fault sequence, which code changes can break. If its
+            // claims failed, search for a new sequence.
             if run.overwrite.is_some() && problems.len() > previous_problem_count {
                 problems.push(attack::suggest_replacement(challenge, run).unwrap_or_else(identity));
             }
@@ -93,8 +99,9 @@ impl Lesson {
         self.readme.replace('\n', " ").contains(phrase)
     }
 
-    /// Runs the scenario with the claim's step, checks the verdict and output against the claim, and records the
-    /// metrics and pictures.
+    /// Runs the scenario with the claim's step, checks the verdict and output against the claim, and updates the README
+    /// sentences that quote its metrics. For the scenario's default step, also records the metrics and draws the
+    /// pictures.
     fn check_claim(
         &mut self,
         challenge: &str,
@@ -151,7 +158,8 @@ impl Lesson {
         Ok(())
     }
 
-    /// Regenerates the README's code and output blocks. Fails if a README command refers to a run that was not checked.
+    /// Regenerates the README's code and output blocks. Fails if a `make lesson-NAME` command in the README has no
+    /// claim.
     fn fill_blocks<'r>(
         &mut self,
         folder: &Path,

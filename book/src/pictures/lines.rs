@@ -16,21 +16,27 @@ const STYLE: &str = concat!(
     ".code { font: 15px ui-monospace, Menlo, Consolas, monospace; white-space: pre; }\n",
 );
 
+/// The CSS class of the box around a value that appears in both lines.
+const VALUE_BOX_CLASS: &str = "has";
+/// The CSS class of the line that connects two such boxes.
+const CONNECTOR_CLASS: &str = "carries";
+
 const WIDTH: f64 = 960.0;
 const HEIGHT: f64 = 208.0;
 const LEFT: f64 = 24.0;
-/// The width of one character. The text is stretched to this width.
+/// The width of one character, in pixels. Each line is stretched so that its characters have this width in any font.
 const CHAR_WIDTH: f64 = 9.0;
 /// The y coordinates of the text baselines for the request and the reply.
 const BASELINES: [f64; 2] = [62.0, 162.0];
 
-/// The picture's specification in `lesson.toml`. The picture shows the first request of type `request` and its reply.
+/// The picture's specification in `lesson.toml`. The picture shows one client request and its reply.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Lines {
     pub file: String,
     /// The picture's alt text.
     pub title: String,
+    /// The message type of the request. The first request of this type is shown.
     request: String,
 }
 
@@ -101,10 +107,19 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
             let [top, bottom] = ends.map(|(line, value, baseline)| {
                 let (left, right) = (x(line, value.start), x(line, value.end));
                 let position = (left - 3.0, baseline - 18.0);
-                draw_rect(&mut svg, "has", position, (right - left + 6.0, 26.0));
+                draw_rect(
+                    &mut svg,
+                    VALUE_BOX_CLASS,
+                    position,
+                    (right - left + 6.0, 26.0),
+                );
                 (left + right) / 2.0
             });
-            svg.line("carries", (top, request_y + 8.0), (bottom, reply_y - 18.0));
+            svg.line(
+                CONNECTOR_CLASS,
+                (top, request_y + 8.0),
+                (bottom, reply_y - 18.0),
+            );
         }
     }
     for (line, baseline) in lines.iter().zip(BASELINES) {

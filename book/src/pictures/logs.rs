@@ -1,5 +1,6 @@
-//! Draws the logs or values of several nodes at selected times. An entry is drawn as an outline while the node
-//! considers it uncommitted, and filled once it is committed.
+//! Draws the replicated logs of several nodes at selected times. A node without a log reports its stored values
+//! instead, and they are drawn like committed entries. An entry is drawn as an outline while the node considers it
+//! uncommitted, and filled once it is committed.
 
 use eddy_bench::simulation::Run;
 use eddy_bench::svg::{Svg, px};
@@ -14,6 +15,15 @@ const STYLE: &str = concat!(
     ".safe { fill: var(--link); stroke: var(--link); stroke-width: 2; } .safe-text { fill: var(--card); font-weight: 650; }\n",
     ".leads { font-weight: 700; fill: var(--fg); }\n",
 );
+
+/// The CSS class of a committed entry's box.
+const COMMITTED_CLASS: &str = "safe";
+/// The CSS classes of a committed entry's text.
+const COMMITTED_TEXT_CLASSES: &str = "safe-text middle";
+/// The CSS class of an uncommitted entry's box.
+const UNCOMMITTED_CLASS: &str = "entry";
+/// The CSS class of the label for a node that is down.
+const DEAD_LABEL_CLASS: &str = "never-text";
 
 const WIDTH: f64 = 960.0;
 /// The width of the column of node names.
@@ -74,7 +84,7 @@ impl Logs {
                         has_logs |= state.committed.is_some();
                         self.draw_state(&mut svg, &state, (x, y), column_width - 16.0);
                     }
-                    None => svg.text("never-text", (x, y + 36.0), "dead"),
+                    None => svg.text(DEAD_LABEL_CLASS, (x, y + 36.0), "dead"),
                 }
             }
         }
@@ -115,11 +125,12 @@ impl Logs {
         for (position, (index, entry)) in
             entries[hidden_count..].iter().take(max_visible).enumerate()
         {
+            // A node without a log has no commit index.
             let is_committed = state.committed.is_none() || state.is_committed(*index);
             let (box_class, text_class) = if is_committed {
-                ("safe", "safe-text middle")
+                (COMMITTED_CLASS, COMMITTED_TEXT_CLASSES)
             } else {
-                ("entry", "middle")
+                (UNCOMMITTED_CLASS, "middle")
             };
             let left = x + (width + ENTRY_GAP) * position as f64;
             let middle = left + width / 2.0;
@@ -135,9 +146,9 @@ impl Logs {
 /// Draws the legend for committed and uncommitted entries.
 fn draw_legend(svg: &mut Svg, y: f64) {
     let entries = [
-        ("entry", NAME_COLUMN_WIDTH, "log entry"),
+        (UNCOMMITTED_CLASS, NAME_COLUMN_WIDTH, "log entry"),
         (
-            "safe",
+            COMMITTED_CLASS,
             NAME_COLUMN_WIDTH + 180.0,
             "the node knows that it is committed",
         ),

@@ -5,7 +5,7 @@ use std::ops::Range;
 use eddy_bench::metrics::Metrics;
 use eddy_bench::simulation::Run;
 
-/// Metrics with their names, such as `msgs/op` or `lost-count`, in the order of Eddy's tables.
+/// Metrics with their names, such as `msgs/op` or `lost-count`, in the order in which Eddy prints them.
 type MetricList = [(String, f64)];
 
 /// Returns the run's metrics. These are the same metrics that a test suite can set targets for.
@@ -72,7 +72,7 @@ pub(super) fn update_sentence(
     Ok(updated_text)
 }
 
-/// Splits a template into its literal parts and its metric names.
+/// Splits a template into its literal parts and its metric names. Each name lies between two consecutive literal parts.
 fn split_template(template: &str) -> Result<(Vec<&str>, Vec<&str>), String> {
     let (mut literals, mut names) = (Vec::new(), Vec::new());
     let mut rest = template;

@@ -1,6 +1,8 @@
 //! Generates the pictures, metrics, code excerpts and output in a lesson from the source files and from seeded runs.
 //!
-//! A lesson defines its runs in `lesson.toml`, next to its README:
+//! A lesson is a challenge's README. It presents a sequence of node implementations, called *steps*. The lesson defines
+//! its runs in `lesson.toml`, next to the README. Each run is a *scenario* (a cluster, a load and a schedule of timed
+//! commands) with a default step:
 //!
 //! ```toml
 //! [[run]]
@@ -22,11 +24,12 @@
 //! says = ["lose {lost-count} of {attempt-count} values"]
 //! # Strings that the replay must print, in this order, such as the responses that the README quotes.
 //! prints = ["heal"]
-//! # The default is "maelstrom", the network of the official tests. A schedule that drops or holds one message needs
+//! # The default is "maelstrom", the network of the official tests. A command that drops or holds one message needs
 //! # "independent", and the README must then contain the words "delivered independently".
 //! network = "maelstrom"
 //!
-//! # A claim about another step in the same scenario, which `STEP=tree` selects. It also accepts `says` and `prints`.
+//! # The expected result of another step in the same scenario, which `STEP=tree` selects. This table also accepts
+//! # `says` and `prints`.
 //! [[run.variant]]
 //! step = "tree"
 //! expect = "invalid"

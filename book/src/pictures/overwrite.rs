@@ -20,9 +20,10 @@ pub(super) struct OverwritePicture {
 /// The loss of an acknowledged write: a node commits the write's log entry, and later replaces that entry with one from
 /// another write.
 pub(super) struct Overwrite {
+    /// The log index of the overwritten entry.
     index: usize,
-    /// The four stages: the entry is appended, a conflicting entry is appended at the same index, the first entry is
-    /// committed, and the conflicting entry replaces it.
+    /// The four stages: the entry is appended, another node appends a conflicting entry at the same index, the first
+    /// entry is committed, and the conflicting entry replaces it.
     stages: [Stage; 4],
 }
 
@@ -172,7 +173,8 @@ impl Stage {
 
 /// Returns the invocation that caused a node to append an entry, or `None` if that invocation is not a write.
 ///
-/// States do not link entries to operations, so this assumes that the most recent invocation is the cause.
+/// The reported states do not link entries to client operations, so this assumes that the most recent invocation is the
+/// cause.
 fn triggering_write<'a>(run: &'a Run, append_report: &StateReport<'_>) -> Option<&'a Operation> {
     run.history()
         .iter()

@@ -1,4 +1,7 @@
 //! Replays a run of a lesson, and reports it as text for the terminal.
+//!
+//! A lesson defines its runs in `lesson.toml`. A run consists of a *scenario* (the cluster, the load, and a *schedule*
+//! of timed commands) and a *step* (one of the lesson's node implementations).
 
 use std::fmt;
 use std::path::Path;
@@ -14,8 +17,8 @@ use super::spec::{LessonRun, Spec};
 use crate::catalog;
 use crate::network::Network;
 
-/// The line width of an explanation, in characters. It matches rustfmt's width, because lessons show both explanations
-/// and code.
+/// The line width of the checker's explanation of a verdict, in characters. It matches rustfmt's width, because lessons
+/// show both explanations and code.
 const LINE_WIDTH: usize = 100;
 
 /// The width of the timestamp column in an explanation, in characters.
@@ -63,9 +66,10 @@ pub fn replay(folder: &Path, name: &str, step: Option<&str>) -> Result<String, S
 
 /// The text that a replay prints.
 pub(super) struct Report {
-    /// The scenario, the schedule with its responses, the metrics, and the logs around an overwritten entry.
+    /// The scenario, the schedule with its responses, the metrics, and the nodes' logs if a committed entry was
+    /// overwritten.
     details: String,
-    /// The moves of the adversary, if there is one, and the verdict with its explanation.
+    /// The actions of the adversary (an adaptive nemesis) if the run has one, and the verdict with its explanation.
     pub conclusion: String,
 }
 

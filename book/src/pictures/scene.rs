@@ -30,13 +30,13 @@ pub(super) struct Lane {
     pub note: String,
     /// When the node received the value, or `None` if it never did.
     pub received_at: Option<i64>,
-    /// When the node first forwarded the value.
+    /// When the node first forwarded the value, or `None` if it never did.
     pub forwarded_at: Option<i64>,
     /// Whether the node received the value directly from a client.
     pub is_origin: bool,
 }
 
-/// A message between two lanes.
+/// A message between two nodes. `from` and `to` are indexes into [`Scene::lanes`].
 pub(super) struct Message {
     pub from: usize,
     pub to: usize,
@@ -60,8 +60,9 @@ pub(super) enum Role {
 impl Scene {
     pub fn from_run(run: &Run, picture: &Picture) -> Result<Scene, String> {
         let table = run.message_table();
-        let (origin_us, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
+        let (time_zero_us, value_kind, value) = find_traced_value(run, &table, &picture.follow)?;
         let values = std::slice::from_ref(&value);
+        // Infer which message fields carry values, and use them to find out when each node received this value.
         let fields = ValueFields::learn(run.history(), &table, value_kind, values);
         let fields = fields.ok_or("a message is too long to be searched for the value")?;
         let spread = fields.spread(&value);
@@ -84,16 +85,16 @@ impl Scene {
                 .position(|endpoint_name| endpoint_name == name);
             let endpoint = endpoint.ok_or_else(|| format!("there is no node {name}"))?;
             lane_indexes.insert(endpoint, index);
-            let lane = build_lane(&table, &spread, &rows_with_value, endpoint, origin_us);
+            let lane = build_lane(&table, &spread, &rows_with_value, endpoint, time_zero_us);
             scene.lanes.push(Lane {
                 name: name.to_owned(),
                 note: note.to_owned(),
                 ..lane
             });
         }
-        scene.add_messages(&table, &rows_with_value, &lane_indexes, origin_us);
+        scene.add_messages(&table, &rows_with_value, &lane_indexes, time_zero_us);
         let names: Vec<&str> = scene.lanes.iter().map(|lane| &*lane.name).collect();
-        scene.faults = Fault::overlapping(run, &names, origin_us, &scene.span);
+        scene.faults = Fault::overlapping(run, &names, time_zero_us, &scene.span);
         Ok(scene)
     }
 
@@ -102,7 +103,7 @@ impl Scene {
         table: &MessageTable,
         rows_with_value: &[usize],
         lane_indexes: &BTreeMap<usize, usize>,
-        origin_us: i64,
+        time_zero_us: i64,
     ) {
         let value_message_ids = rows_with_value.iter().map(|&row| {
             let row = &table.rows[row];
@@ -117,8 +118,8 @@ impl Scene {
             else {
                 continue;
             };
-            let sent_at = row.sent_us - origin_us;
-            let received_at = row.received_us.map(|time_us| time_us - origin_us);
+            let sent_at = row.sent_us - time_zero_us;
+            let received_at = row.received_us.map(|time_us| time_us - time_zero_us);
             if sent_at > *self.span.end() || received_at.unwrap_or(sent_at) < *self.span.start() {
                 continue;
             }
@@ -174,22 +175,24 @@ fn classify_value(value: &Value) -> Option<(ValueKind, String)> {
     }
 }
 
+/// Builds the lane of one node, leaving its name and note empty. `spread` records when each node received the value,
+/// and `rows_with_value` indexes the messages in `table` that carry the value.
 fn build_lane(
     table: &MessageTable,
     spread: &Spread<'_>,
     rows_with_value: &[usize],
     endpoint: usize,
-    origin_us: i64,
+    time_zero_us: i64,
 ) -> Lane {
     let receipt = spread.received.get(&endpoint);
     let rows = rows_with_value.iter().map(|&row| &table.rows[row]);
     let send_times = rows
         .filter(|row| row.src == endpoint)
-        .map(|row| row.sent_us - origin_us);
+        .map(|row| row.sent_us - time_zero_us);
     Lane {
         name: String::new(),
         note: String::new(),
-        received_at: receipt.map(|receipt| receipt.at_us - origin_us),
+        received_at: receipt.map(|receipt| receipt.at_us - time_zero_us),
         forwarded_at: send_times.min(),
         is_origin: receipt.is_some_and(|receipt| receipt.row.is_none()),
     }

@@ -1,5 +1,5 @@
-//! Draws the jobs on each worker. A worker has a fixed number of slots, and each slot runs one job at a time. A slot is
-//! drawn as a row, a running job as a bar, and a waiting job as a line below the slots.
+//! Draws the jobs on each worker node. A worker has a fixed number of slots, and each slot runs one job at a time. A
+//! slot is drawn as a row, a running job as a bar, and a waiting job as a line below the slots.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +17,13 @@ const MAX_LINE_SPACING: f64 = 5.0;
 /// Delays up to this many microseconds count as network latency, not as waiting.
 const MAX_TRANSIT_US: i64 = 5_000;
 
+/// The CSS class of the row for a slot.
+const SLOT_CLASS: &str = "card";
+/// The CSS class of the bar for a running job.
+const RUNNING_JOB_CLASS: &str = "request";
+/// The CSS class of the line for a waiting job.
+const WAITING_JOB_CLASS: &str = "lost";
+
 /// The picture's specification in `lesson.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -27,12 +34,14 @@ pub(super) struct Slots {
     /// The nodes from top to bottom.
     lanes: Vec<String>,
     /// The start time of the picture, in seconds since the history began.
-    from: f64,
+    #[serde(rename = "from")]
+    start_secs: f64,
     /// The duration that the picture covers, in milliseconds.
-    until_ms: u32,
+    #[serde(rename = "until-ms")]
+    duration_ms: u32,
 }
 
-/// The request that sets a node's capacity.
+/// The request that sets a node's capacity: its number of slots, and the time it takes per unit of a job's size.
 #[derive(Clone, Copy, Deserialize)]
 struct Capacity {
     slots: usize,
@@ -49,7 +58,7 @@ struct Job {
 impl Slots {
     /// Returns the picture as a standalone SVG document.
     pub fn draw(&self, run: &Run) -> Result<String, String> {
-        let span = 0..=i64::from(self.until_ms) * 1000;
+        let span = 0..=i64::from(self.duration_ms) * 1000;
         let mut canvas = Canvas::new(self.lanes.len(), span, &self.title);
         canvas.draw_time_ticks();
         let capacities = capacities(run);
@@ -69,7 +78,7 @@ impl Slots {
 
     /// Returns the jobs that a node ran, ordered by start time.
     fn jobs(&self, run: &Run, node: &str, capacity: Capacity) -> Vec<Job> {
-        let origin_us = (self.from * 1e6) as i64;
+        let origin_us = (self.start_secs * 1e6) as i64;
         let jobs = run.history().pairs().filter_map(|(request, reply)| {
             let worker = reply?.value.get("worker")?.as_str()?;
             let units = request.value.get("units")?.as_int()?;
@@ -107,7 +116,9 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
     let top = |slot: usize| y + slot_height * slot as f64;
     for slot in 0..slot_count {
         let to = (RIGHT, top(slot) + slot_height - 2.0);
-        canvas.svg.rounded_rect("card", (LEFT, top(slot)), to, 2.0);
+        canvas
+            .svg
+            .rounded_rect(SLOT_CLASS, (LEFT, top(slot)), to, 2.0);
     }
     let mut free_at = vec![i64::MIN; slot_count];
     for job in jobs {
@@ -118,7 +129,7 @@ fn draw_slots(canvas: &mut Canvas, y: f64, slot_count: usize, jobs: &[Job]) {
             let to = (to - 1.5, top(slot) + slot_height - 2.0);
             canvas
                 .svg
-                .rounded_rect("request", (from, top(slot)), to, 2.0);
+                .rounded_rect(RUNNING_JOB_CLASS, (from, top(slot)), to, 2.0);
         }
     }
 }
@@ -143,7 +154,7 @@ fn draw_waiting_jobs(canvas: &mut Canvas, y: f64, jobs: &[Job]) {
     let line_spacing = MAX_LINE_SPACING.min(WAITING_HEIGHT / row_ends.len().max(1) as f64);
     for (row, from, to) in lines {
         let y = y + line_spacing * row as f64;
-        canvas.svg.line("lost", (from, y), (to, y));
+        canvas.svg.line(WAITING_JOB_CLASS, (from, y), (to, y));
     }
 }
 
@@ -155,12 +166,17 @@ fn visible_x_range(canvas: &Canvas, from: i64, to: i64) -> Option<(f64, f64)> {
 
 fn draw_legend(canvas: &mut Canvas) {
     let y = canvas.axis_y + 42.0;
-    canvas
-        .svg
-        .rounded_rect("request", (LEFT, y - 12.0), (LEFT + 26.0, y + 2.0), 2.0);
+    canvas.svg.rounded_rect(
+        RUNNING_JOB_CLASS,
+        (LEFT, y - 12.0),
+        (LEFT + 26.0, y + 2.0),
+        2.0,
+    );
     canvas.svg.text("small", (LEFT + 34.0, y), "a job runs");
     let x = LEFT + 140.0;
-    canvas.svg.line("lost", (x, y - 5.0), (x + 26.0, y - 5.0));
+    canvas
+        .svg
+        .line(WAITING_JOB_CLASS, (x, y - 5.0), (x + 26.0, y - 5.0));
     let text = "a job waits, and runs on the node above";
     canvas.svg.text("small", (x + 34.0, y), text);
 }

@@ -1,4 +1,7 @@
 //! Parses `lesson.toml`, which defines a lesson's runs and the results that the lesson claims for them.
+//!
+//! A run consists of a *scenario* (the cluster, load and faults) and a *step* (one of the lesson's node
+//! implementations).
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,9 +17,9 @@ use super::logs::Logs;
 use super::overwrite::OverwritePicture;
 use super::slots::Slots;
 use crate::RunRequest;
-use crate::answer::run_simulation;
 use crate::network::Network;
-use crate::question::Resolved;
+use crate::request::Resolved;
+use crate::response::run_simulation;
 
 /// The content of a `lesson.toml`.
 #[derive(Deserialize)]
@@ -29,7 +32,7 @@ pub(super) struct Spec {
     _steps: IgnoredAny,
 }
 
-/// One run of a lesson. Omitted fields take their defaults from the catalog.
+/// One run of a lesson. Omitted fields take the step's defaults from module `catalog`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct LessonRun {
@@ -41,7 +44,7 @@ pub(super) struct LessonRun {
     /// A later step that is expected to pass in the same scenario.
     fixed_by: Option<String>,
     pub seed: Option<u64>,
-    /// A token from the shrinker. It encodes the operations and faults to keep.
+    /// A token from the shrinker, which minimizes a failing run. The token encodes the operations and faults to keep.
     pub shrunk: Option<String>,
     pub nodes: Option<usize>,
     pub rate: Option<f64>,
@@ -52,13 +55,13 @@ pub(super) struct LessonRun {
     /// Workload options, such as `load`.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// The lines of a [schedule](eddy_bench::steering).
+    /// Timed commands, as the lines of a [schedule](eddy_bench::steering).
     #[serde(default)]
     pub commands: String,
     /// Randomly timed faults, named as in `eddy test --nemesis`.
     #[serde(default)]
     pub faults: Vec<String>,
-    /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
+    /// The fraction of operations that must succeed: `total` for all of them, or a number from 0 to 1.
     pub availability: Option<String>,
     /// The network model. It defaults to Maelstrom's model.
     network: Option<Network>,
@@ -71,15 +74,21 @@ pub(super) struct LessonRun {
     /// Claims about other steps in this scenario.
     #[serde(default, rename = "variant")]
     variants: Vec<Claim>,
+    /// A picture of how one value propagates.
     pub picture: Option<Picture>,
+    /// A picture of the nodes' logs at selected times.
     pub logs: Option<Logs>,
+    /// A picture of how a committed log entry is overwritten.
     pub overwrite: Option<OverwritePicture>,
+    /// A picture of the jobs on each worker.
     pub slots: Option<Slots>,
+    /// A picture of one request and its reply as JSON lines.
     pub lines: Option<Lines>,
+    /// A picture of all messages in a short interval.
     pub exchange: Option<Exchange>,
 }
 
-/// The expected results of running one step (a node implementation) in one scenario.
+/// The expected results of running one step in one scenario.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Claim {
@@ -101,6 +110,7 @@ pub(super) struct Picture {
     pub file: String,
     /// The picture's alt text.
     pub title: String,
+    /// The value that the picture traces.
     pub follow: ValueSelector,
     /// The nodes, from top to bottom. Any text after the name, as in `n0 the hub`, is drawn as a note below the name.
     pub lanes: Vec<String>,
@@ -181,8 +191,8 @@ impl LessonRun {
         run_simulation(&request.with_shrink_token(self.shrunk.as_deref())?)
     }
 
-    /// Returns the resolved request for this scenario with the implementation named `step`. The shrinker token is not
-    /// applied.
+    /// Returns the resolved request for this scenario with the implementation named `step`. The request ignores
+    /// `shrunk`, so it includes all operations and faults.
     pub fn resolved_request(&self, challenge: &str, step: &str) -> Result<Resolved, String> {
         let request = RunRequest {
             challenge: challenge.to_owned(),

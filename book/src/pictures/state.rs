@@ -1,4 +1,5 @@
-//! Parses the log or values that a node reports through [`show`](glomers::Context::show).
+//! Parses the state that a node reports through [`show`](glomers::Context::show): its replicated log or, if it has no
+//! log, its stored values.
 
 use eddy_bench::simulation::Run;
 use serde::Deserialize;
@@ -8,6 +9,7 @@ use serde::Deserialize;
 pub(super) struct State {
     pub role: String,
     term: Option<u64>,
+    /// The last entries of the log. A node without a log reports its values under the key `has` instead.
     #[serde(alias = "has")]
     log: Vec<Entry>,
     /// The number of earlier entries that `log` omits.
@@ -64,7 +66,8 @@ impl State {
 }
 
 impl Entry {
-    /// Returns the entry's text. Keys appear in the text as JSON strings, so quotes are removed for readability.
+    /// Returns the entry's text. Quotes are removed for readability, because entries contain the store's keys as JSON
+    /// strings.
     pub fn text(&self) -> String {
         let (Self::Plain(text) | Self::WithTerm { entry: text, .. }) = self;
         text.replace('"', "")

@@ -1,4 +1,4 @@
-//! Builds the WebAssembly module for the tests that run it.
+//! Builds the book's simulator as a WebAssembly module, for the tests that run that module.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,8 +7,8 @@ pub use eddy_bench::skip::skipped;
 
 const TARGET: &str = "wasm32-wasip1";
 
-/// Returns the path in `BOOK_MODULE` if it is set, and otherwise builds the module. If the WebAssembly target is not
-/// installed, reports a skip and returns `None`.
+/// Returns the module's path. Uses the environment variable `BOOK_MODULE` if it is set, and otherwise builds the
+/// module. If the WebAssembly target is not installed, reports a skip and returns `None`.
 pub fn find_or_build() -> Option<PathBuf> {
     if let Some(module) = std::env::var_os("BOOK_MODULE") {
         return Some(module.into());

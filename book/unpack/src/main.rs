@@ -1,7 +1,7 @@
 //! `book-unpack`: decompresses LZMA from stdin to stdout.
 //!
 //! The book's simulator is compressed with LZMA, because gzip would make it two-thirds larger. Browsers cannot
-//! decompress LZMA, so each page loads this 31 KB program first.
+//! decompress LZMA, so each page first loads this program as a 31 KB WebAssembly module.
 
 use std::io::{self, Read, Write};
 

@@ -1,3 +1,5 @@
+//! Tests of the editor pages, on which readers write their own node in JavaScript, and of the sample solutions.
+
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write as _};
 use std::os::unix::fs::PermissionsExt;
@@ -85,6 +87,7 @@ fn simulate(name: &str, request: &Json) -> Option<Json> {
     let mut output = BufReader::new(node_process.stdout.take().unwrap()).lines();
     let mut conversation = Conversation::default();
     let mut response = conversation.handle_line(&request.to_string());
+    // A response that starts with `at` is a batch of events for the nodes. Any other response ends the run.
     while response.starts_with("{\"at\"") {
         writeln!(input, "{response}").unwrap();
         response = conversation.handle_line(&output.next().unwrap().unwrap());
@@ -117,11 +120,10 @@ fn javascript_solutions_pass_the_official_tests() {
             };
             if let Some(&limit) = test.targets.get("msgs_per_op") {
                 assert!(metric("messages-per-op") < limit, "{}", test.name);
-                let latencies = [("median", "median"), ("max", "max")];
-                for (target, statistic) in latencies {
+                for statistic in ["median", "max"] {
                     let measured = metric(&format!("stable-latency-{statistic}-ms"));
                     assert!(
-                        measured < test.targets[target],
+                        measured < test.targets[statistic],
                         "{}: {measured} ms",
                         test.name
                     );

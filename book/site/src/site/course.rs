@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use crate::lesson::RenderedMarkdown;
 
-/// The path of lesson 0, which has no cluster view.
+/// The path of lesson 0, the introduction. Unlike the other lessons, it is not the README of a challenge.
 pub const BASICS_PATH: &str = "docs/basics.md";
 
 /// The introductory text for the index page and for link previews.
@@ -18,9 +18,10 @@ enum Part {
     Official(&'static [&'static str]),
     /// A lesson on another Maelstrom workload.
     Maelstrom,
-    /// An unnumbered companion to the preceding Maelstrom lesson.
+    /// A companion to the preceding lesson. It has no number, and appears as a link on that lesson's card on the index
+    /// page.
     FurtherReading,
-    /// A lesson on a workload that only Eddy provides.
+    /// A lesson on a workload that only Eddy, this project's test harness, provides.
     Eddy,
 }
 
@@ -57,6 +58,7 @@ pub const LESSONS: [LessonEntry; 14] = [
 pub struct Card {
     pub entry: &'static LessonEntry,
     pub lesson: RenderedMarkdown,
+    /// The number of steps (node implementations) in the lesson, for the progress bar.
     pub step_count: usize,
 }
 

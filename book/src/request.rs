@@ -26,7 +26,8 @@ const MAX_SECONDS: u64 = 120;
 /// The maximum number of client threads.
 const MAX_CLIENTS: usize = 1000;
 
-/// A request for a simulated run. Omitted fields take their defaults from the catalog.
+/// A request for a simulated run. Omitted fields take the defaults that the [`catalog`] lists for the challenge and
+/// step.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunRequest {
@@ -42,7 +43,7 @@ pub struct RunRequest {
     #[serde(default)]
     pub nodes: Option<usize>,
     /// The total request rate of all clients, in operations per second. If it is 0, requests come only from `commands`
-    /// and from the `adversary` fault.
+    /// and from the `adversary` fault, which sends requests of its own.
     #[serde(default)]
     pub rate: Option<f64>,
     /// The one-way latency between nodes, in milliseconds.
@@ -51,7 +52,8 @@ pub struct RunRequest {
     /// The duration of the main phase, in seconds.
     #[serde(default)]
     pub seconds: Option<u64>,
-    /// The commands to apply to the cluster, as lines of a [schedule](eddy_bench::steering).
+    /// Timed commands, such as killing a node or sending a client request, as lines of a
+    /// [schedule](eddy_bench::steering).
     #[serde(default)]
     pub commands: String,
     /// Randomly timed faults, named as in `eddy test --nemesis`, such as `partition`.
@@ -60,17 +62,17 @@ pub struct RunRequest {
     /// The number of client threads. The workload determines the default.
     #[serde(default)]
     pub concurrency: Option<usize>,
-    /// The fraction of operations that must succeed: `total`, or a number from 0 to 1.
+    /// The fraction of operations that must succeed: `total` for all of them, or a number from 0 to 1.
     #[serde(default)]
     pub availability: Option<String>,
     /// Workload options, such as `consistency-models`.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// Whether the caller executes the nodes itself, through a [`Conversation`](crate::Conversation). If so, `step`
-    /// only supplies defaults for the other fields.
+    /// Whether the caller executes its own nodes, through a [`Conversation`](crate::Conversation). If so, `step` only
+    /// supplies defaults for the other fields.
     #[serde(default)]
     pub own: bool,
-    /// Whether to omit the recording from the response.
+    /// Whether to omit the recording of the run's messages and states from the response.
     #[serde(default)]
     pub brief: bool,
 }
@@ -88,12 +90,12 @@ pub(crate) struct Resolved {
     /// The workload's options that differ from their defaults.
     pub options: Vec<(String, String)>,
     pub brief: bool,
-    /// The operations and faults that the shrinker kept, or `None` if the run is not shrunk.
+    /// The operations and faults to keep, if this request replays a run that the shrinker has minimized.
     pub reduction: Option<Reduction>,
 }
 
 impl Resolved {
-    /// Applies the reduction that a shrinker token describes, if a token is given.
+    /// Sets `reduction` from `token`, the text form in which the shrinker prints a reduction.
     pub fn with_shrink_token(self, token: Option<&str>) -> Result<Resolved, String> {
         let reduction = token.map(str::parse).transpose();
         Ok(Resolved {

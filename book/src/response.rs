@@ -1,4 +1,5 @@
-//! Simulates a requested run and builds the response: the recording, the verdict and the metrics that lessons quote.
+//! Simulates a requested run and builds the response: a recording for playback, the checker's verdict, and the metrics
+//! that lessons quote.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use serde_json::{Value as Json, json};
 use crate::RunRequest;
 use crate::catalog::Setting;
 use crate::network::Network;
-use crate::question::Resolved;
+use crate::request::Resolved;
 
 /// The mean duration of a fault, and the mean gap between faults. This is the default of `eddy test`.
 const FAULT_INTERVAL: Duration = secs(10);
@@ -37,15 +38,17 @@ pub struct RunResponse {
     pub setting: Setting,
     /// `valid`, `invalid` or `unknown`.
     pub verdict: &'static str,
-    /// The checker's explanation of why the run is not valid.
+    /// The reason why the run was aborted or is not valid, or `None` if there is nothing to explain.
     pub explanation: Option<String>,
-    /// An explanation of the first anomaly, if the run recorded enough data to produce one.
+    /// A step-by-step account of the first anomaly, in more detail than `explanation`. It is `None` if there is no
+    /// anomaly, or if the run recorded too little data to explain it.
     pub story: Option<AnomalyExplanation>,
     /// The run's metrics.
     pub figures: Vec<Metric>,
-    /// The recording, in the format that Eddy's web player reads, without message bodies.
+    /// The recording, in the format that Eddy's web player reads, without message bodies. It is `null` if the request
+    /// sets `brief`.
     pub run: Json,
-    /// The message bodies.
+    /// The bodies of the recording's messages. The list is empty if the request sets `brief`.
     pub bodies: Vec<String>,
 }
 
@@ -82,8 +85,8 @@ pub struct Metric {
     pub value: f64,
 }
 
-/// Simulates the requested run. Each message is delivered independently, so that commands can hold, drop and deliver
-/// it.
+/// Simulates the requested run. Messages do not queue behind each other, so the request's commands can hold, drop or
+/// deliver a single message.
 ///
 /// # Errors
 ///
@@ -161,8 +164,9 @@ pub(crate) fn prepare(request: &Resolved) -> (Simulation, Load) {
         .latency(Latency::constant(ms(setting.latency_ms)))
         .record_all_messages()
         .watch_states();
-    // Do not attach a schedule if the adversary (an adaptive nemesis) is the only source of requests. Without a
-    // schedule, the adversary numbers its keys and values from 0, so they are short enough for pictures.
+    // At rate 0 with no commands, only the adversary (an adaptive nemesis) sends client requests. Do not attach the
+    // empty list of commands in that case. Without it, the adversary numbers its keys and values from 0, so they are
+    // short enough for pictures.
     let commands = &request.commands;
     if setting.rate > 0.0 || !commands.is_empty() || commands.controls_messages() {
         simulation = simulation.commands(commands.clone());

@@ -1,5 +1,7 @@
-//! Parses the scenarios and steps (node implementations) in a lesson's `lesson.toml`, and renders the buttons that run
-//! them.
+//! Parses a lesson's `lesson.toml`, and renders the buttons that run its simulations.
+//!
+//! A *step* is one of the lesson's node implementations. A *scenario*, which the file calls a `[[run]]`, defines the
+//! cluster, load and faults with which steps are simulated.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -31,19 +33,23 @@ struct Step {
     /// The heading of the step's section. It is `None` if the step appears only in an exercise.
     #[serde(skip_serializing)]
     heading: Option<String>,
-    /// The scenario that demonstrates the step.
+    /// The name of the scenario that demonstrates the step.
     run: String,
     /// What the reader should watch for, if the verdict alone does not show the step's effect.
     note: Option<String>,
 }
 
+/// A scenario, with its expected verdicts.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all(deserialize = "kebab-case", serialize = "camelCase"))]
 struct Run {
     #[serde(skip_serializing)]
     name: Option<String>,
+    /// The step that runs by default.
     step: String,
+    /// The expected verdict for the default step.
     expect: Option<String>,
+    /// A step that is expected to pass in this scenario.
     fixed_by: Option<String>,
     /// The expected verdicts for other steps in this scenario.
     #[serde(default, rename(deserialize = "variant"))]
@@ -52,6 +58,7 @@ struct Run {
     request: Request,
 }
 
+/// The expected verdict for a step other than the scenario's default.
 #[derive(Deserialize, Serialize)]
 struct Variant {
     step: String,
@@ -67,6 +74,7 @@ struct Request {
     latency_ms: Option<u64>,
     seconds: Option<u64>,
     seed: Option<u64>,
+    /// A token that selects the operations and faults of a minimized run.
     #[serde(skip_serializing_if = "Option::is_none")]
     shrunk: Option<String>,
     #[serde(rename(serialize = "concurrency"))]
@@ -216,7 +224,8 @@ impl LessonSpec {
         Ok(())
     }
 
-    /// Parses inline code as a `make lesson-NAME` command. Returns `None` if the code is not such a command.
+    /// Parses inline code as a `make lesson-NAME` command. Returns `None` if the code is not such a command. If
+    /// `starts_sentence` is set, the command's label is capitalized.
     pub(super) fn parse_command(
         &self,
         code: &str,
