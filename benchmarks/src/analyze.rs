@@ -23,8 +23,8 @@ use crate::metrics::{cpu_time, median};
 /// allow for cache misses and other load on the machine.
 const MAX_SLOPE: f64 = 1.5;
 
-/// The minimum history size, in operations, for which the slope is checked. A smaller history fits in the CPU caches
-/// while the next size does not, which inflates the slope.
+/// The minimum history size, in operations, for which the slope is checked. Below this size, the smaller of two
+/// histories may fit in the CPU caches while the larger does not, which inflates the slope.
 const MIN_SIZE_FOR_SLOPE: usize = 100_000;
 
 /// The memory limit for checking a history, including the history itself, in MiB.

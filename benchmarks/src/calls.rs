@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 
 use crate::metrics::{Table, Target, cpu_time, per_second};
 
-/// The number of calls per round.
+/// The number of calls in each round, which is one repetition of the measurement.
 const CALLS_PER_ROUND: u64 = 200_000;
 
 /// Measures RPC throughput and adds the results to the table.

@@ -1,7 +1,7 @@
 //! Nodes that send messages to each other continuously, independently of clients.
 //!
-//! The number of messages does not affect the size of the history, so a long run shows how much
-//! memory the harness itself retains.
+//! The history records only client operations, so these messages do not enlarge it. Any growth in memory during a long
+//! run therefore comes from the test harness itself.
 
 use std::time::Duration;
 

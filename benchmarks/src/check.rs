@@ -23,6 +23,7 @@ struct Row {
     /// The arguments that select the history in the `judges` program. The seed is appended to them.
     history_spec: &'static str,
     other_checkers: &'static [&'static str],
+    /// The expected verdict.
     is_valid: bool,
     timeout: Duration,
 }
@@ -38,8 +39,8 @@ impl Row {
     }
 }
 
-/// Returns a row for a register history. `history_spec` gives the numbers of operations, clients, keys, values
-/// (0 for unique values), unanswered calls and stale reads.
+/// Returns a row for a register history. `history_spec` is the word `registers`, followed by the numbers of operations,
+/// clients, keys, values (0 for unique values), unanswered calls and stale reads.
 const fn register_row(name: &'static str, history_spec: &'static str, is_valid: bool) -> Row {
     Row {
         name,
@@ -116,7 +117,7 @@ const ROWS: [Row; 14] = [
     list_append_row("1,000,000 transactions", "lists 1000000"),
 ];
 
-/// Prints the median CPU time and peak memory of each checker, with one seed per round.
+/// Prints the median CPU time and peak memory of each checker, over `rounds` histories with different seeds.
 ///
 /// # Errors
 ///
@@ -145,8 +146,8 @@ fn format_cost((seconds, mebibytes): (f64, f64)) -> String {
     format!("{seconds:.3} / {mebibytes:.0}")
 }
 
-/// Returns the median time and memory of a checker, or `None` if it timed out or gave a wrong
-/// verdict in any round.
+/// Returns a checker's median CPU time in seconds and median peak memory in MiB, or `None` if it timed out or gave a
+/// wrong verdict in any round.
 fn measure_checker(checker: &str, row: &Row, rounds: u32) -> Result<Option<(f64, f64)>> {
     let (mut seconds, mut mebibytes) = (Vec::new(), Vec::new());
     let file = std::env::temp_dir().join(format!("eddy-bench-{}.edn", std::process::id()));

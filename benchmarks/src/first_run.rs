@@ -12,7 +12,7 @@ use crate::run_command;
 const BUILD_NODE_COMMAND: &str = "cargo build --release -p broadcast";
 const FIRST_RUN_COMMAND: &str = "make test-broadcast";
 
-/// Environment variables that would let a clone reuse another build, or select a harness other than the default.
+/// Environment variables that would let a clone reuse another build, or change how `make` runs the tests.
 const VARIABLES_TO_UNSET: [&str; 6] = [
     "CARGO_TARGET_DIR",
     "RUSTC_WRAPPER",

@@ -1,7 +1,7 @@
 //! `make bench`: measures the performance of the runtime and the harness, and compares the results with their targets.
 //!
-//! Every result is the median of several rounds. The programs in a comparison take turns, so that other load on the
-//! machine affects them equally. Memory is measured in a separate process.
+//! Every measurement is repeated for several *rounds*, and the result is the median. The programs in a comparison take
+//! turns, so that other load on the machine affects them equally. Memory is measured in a separate process.
 
 #![allow(
     clippy::disallowed_methods,

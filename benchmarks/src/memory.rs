@@ -1,4 +1,5 @@
-//! Measures the memory per pending call, and compares the peak memory of a long and a short simulation.
+//! Measures the memory per pending call (an RPC that awaits its reply), and compares the peak memory of a long and a
+//! short simulation.
 
 use std::fs;
 use std::io;
@@ -124,8 +125,8 @@ pub fn proc_status_bytes(field: &str) -> Result<u64> {
 }
 
 fn simulation_peak_mib(messages: u64) -> Result<f64> {
-    // Run 5% longer than it takes to send the messages, because a run ends early if no operation is
-    // due before its time limit.
+    // Run 5% longer than it takes to send the messages, because a run ends after its last client operation, which can
+    // be somewhat before the time limit.
     let duration = Duration::from_millis(messages.div_ceil(MESSAGES_PER_MS)).mul_f64(1.05);
     let rate = OPERATIONS / duration.as_secs_f64();
     let run = Simulation::new(1)

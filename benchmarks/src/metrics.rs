@@ -94,8 +94,8 @@ pub fn milliseconds(time: Duration) -> f64 {
 
 /// Returns the CPU time of this process so far.
 ///
-/// If one thread does all the work, CPU time approximates the wall-clock time on an idle machine, regardless of the
-/// actual load.
+/// Even on a busy machine, the CPU time of single-threaded work is close to the time that the work would take on an
+/// idle machine.
 pub fn cpu_time() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     Duration::try_from(time).expect("processor time is not negative")

@@ -35,7 +35,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// Returns a test with a network latency so high that scheduling delays make little difference.
+/// Returns a broadcast test. Its network latency is high enough that the operating system's scheduling delays make
+/// little difference.
 fn broadcast_test(seed: u64) -> Test {
     Test::new(Broadcast)
         .seed(seed)

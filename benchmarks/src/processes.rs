@@ -1,4 +1,4 @@
-//! Measures Eddy on real processes: its throughput, and how far a run exceeds its time limit.
+//! Measures Eddy, the test harness, on real processes: its throughput, and how far a run exceeds its time limit.
 
 use std::fs::File;
 use std::process::{Command, Stdio};
@@ -17,7 +17,7 @@ use crate::program_path;
 /// The time limit of a run.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 
-/// The number of nodes in the flooding test.
+/// The number of nodes in the flooding test, in which every node forwards each broadcast value to all others.
 const FLOOD_NODES: usize = 25;
 
 /// A rate above the capacity of any node, in operations per second.

@@ -27,8 +27,8 @@ const SATURATING_RATE: f64 = 1e6;
 /// The number of keys that the lin-kv clients use.
 const KEYS: u64 = 100;
 
-/// Measures the named programs, or both if `names` is empty, and prints a table for each. Clients run in a closed loop:
-/// each waits for a response before sending its next request.
+/// Measures the named programs, or both lin-kv and kafka if `names` is empty, and prints a table for each. Clients run
+/// in a closed loop: each waits for a response before sending its next request.
 ///
 /// # Errors
 ///
@@ -89,7 +89,7 @@ struct Metrics {
     other_cores: f64,
     /// The fraction of the time for which the busiest disk was serving requests from any program.
     disk_utilization: f64,
-    /// The number of cache flushes per operation on the busiest disk.
+    /// The number of syncs (flushes of the write cache) per operation on the busiest disk.
     syncs_per_operation: f64,
 }
 
@@ -175,6 +175,7 @@ fn children_cpu_time() -> Result<Duration> {
     let stat = fs::read_to_string("/proc/self/stat").context("/proc/self/stat")?;
     // Skip past the program name, which is in parentheses and may contain spaces.
     let (_, fields) = stat.rsplit_once(')').context("/proc/self/stat: no name")?;
+    // These two fields are `cutime` and `cstime`, the user and system time of the children.
     let fields = fields.split_whitespace().skip(13).take(2);
     sum_ticks(fields)
 }
@@ -232,7 +233,7 @@ fn busiest_disk_delta(before: &[DiskCounters], after: &[DiskCounters]) -> DiskCo
     deltas.max_by_key(|disk| disk.busy_ms).unwrap_or_default()
 }
 
-/// A wrapper that runs only the main phase of a workload, and accepts any number of clients.
+/// A wrapper that runs only the main phase of a workload, without its final reads, and accepts any number of clients.
 struct MainPhaseOnly(AnyWorkload);
 
 impl Workload for MainPhaseOnly {

@@ -20,6 +20,7 @@ const CHALLENGE_3D: &str = "-w broadcast --node-count 25 --time-limit 20 --rate 
 const RAFT_OPTIONS: &str =
     "-w lin-kv --node-count 5 --concurrency 2n --time-limit 20 --rate 30 --nemesis partition";
 
+/// The number of times that a simulation is repeated to check that it is deterministic.
 const REPLAYS: usize = 20;
 
 /// A test of one node program.

@@ -1,4 +1,5 @@
-//! Measures Eddy in virtual time. A simulation runs on one thread, so all times are CPU time.
+//! Measures how fast Eddy, the test harness, simulates a cluster in virtual time. A simulation runs on one thread, so
+//! its cost is measured as CPU time.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -79,8 +80,8 @@ pub fn measure(table: &mut Table, rounds: u32) -> Result<()> {
     Ok(())
 }
 
-/// Returns the CPU time per message in a cluster of this size, in microseconds, excluding node
-/// startup. Every node sends identical messages to its successor.
+/// Returns the CPU time per message in a cluster of this size, in microseconds, excluding node startup. The nodes form
+/// a ring, and each node repeatedly sends the same message to the next one.
 fn cost_per_message_us(seed: u32, size: usize) -> Result<f64> {
     let (warmup, duration) = (secs(2), secs(20));
     let chatter = Chatter {

@@ -1,4 +1,4 @@
-//! Runs Eddy's checkers on the generated histories.
+//! Runs the checkers of Eddy, this project's test harness, on the generated histories.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -110,7 +110,8 @@ pub fn write_history(history: &History, path: &str) -> Result<()> {
     Ok(file.flush()?)
 }
 
-/// Returns a function that checks a file against a model, as `eddy check` does.
+/// Returns a function that checks a file against a model, as `eddy check` does. The function returns whether the
+/// history is valid, or `None` if the verdict is unknown or the check cannot run.
 pub fn model_file_checker(path: &str, model: &str) -> Box<dyn FnOnce() -> Option<bool>> {
     let (path, model) = (path.to_owned(), models::find(model));
     Box::new(move || {

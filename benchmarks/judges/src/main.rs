@@ -9,7 +9,8 @@
 //! judges write PATH registers|lists …
 //! ```
 //!
-//! The `write` command generates the same history as the other commands, and writes it to a file as EDN.
+//! The `registers` and `lists` forms generate a history from their parameters. The `file` forms read a history from
+//! `PATH` instead. The `write` form checks nothing: it generates a history, and writes it to `PATH` as EDN.
 
 mod eddy;
 mod peers;

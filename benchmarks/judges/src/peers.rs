@@ -1,4 +1,5 @@
-//! Runs other checkers: porcupine-rs and todc-utils for registers, and adya for transactions.
+//! Runs the third-party checkers in the comparison: porcupine-rs and todc-utils for registers, and adya for
+//! transactions. Each check returns whether the history is valid, or `None` if the verdict is unknown.
 
 use std::time::Duration;
 
@@ -11,8 +12,9 @@ use todc_utils::specifications::Specification;
 use crate::registers::{Call, Op};
 use crate::transactions::{MicroOp, for_each_entry};
 
-/// The register model for both linearizability checkers. An indeterminate call can be linearized
-/// last, where no other call observes it.
+/// The register model for both linearizability checkers. A call without a response may or may not have taken effect.
+/// The model needs no rule for the second case, because a checker can linearize such a call last, where no other call
+/// observes it.
 #[derive(Clone, Debug)]
 struct Register;
 

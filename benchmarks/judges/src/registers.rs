@@ -53,7 +53,8 @@ pub struct HistoryParams {
     pub has_stale_read: bool,
 }
 
-/// The state of a client: the index of its pending call, and whether that call has taken effect.
+/// The state of a client: its process ID, the index of its pending call (`None` while it is idle), and whether that
+/// call has taken effect.
 struct Client {
     process: u32,
     call_index: Option<usize>,
@@ -181,10 +182,13 @@ impl HistoryParams {
     }
 }
 
-/// Returns the most recent value that would be stale for `read`. A value is stale if a write of a different value began
-/// after every write of the value had returned, and finished before the read began.
+/// Returns the most recent value that would be stale for `read`, or `None` if there is none. A value is stale if it was
+/// certainly overwritten: some write of another value began after all writes of this value had returned, and itself
+/// returned before `read` began.
 fn stale_value(calls: &[Call], failed: &[bool], read: Call) -> Option<u32> {
     let mut last_return_by_value: BTreeMap<u32, usize> = BTreeMap::new();
+    // The invocation time and value of the two latest writes that returned before the read began, latest first. The two
+    // have different values.
     let mut latest_writes: [Option<(usize, u32)>; 2] = [None; 2];
     for (index, call) in calls.iter().enumerate() {
         let Some(value) = call.op.written_value().filter(|_| call.key == read.key) else {

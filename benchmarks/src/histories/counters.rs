@@ -1,4 +1,4 @@
-//! Simulated counter and ID services.
+//! Simulated counter and ID services, from which the checker benchmark generates histories.
 
 use eddy::edn::Value;
 use eddy::history::Kind;

@@ -25,7 +25,7 @@ pub struct Logs {
     final_phase: FinalPhase,
 }
 
-/// The progress of the final client, which reads all logs.
+/// The next action in the final phase of a history, in which one client reads all logs from the beginning.
 enum FinalPhase {
     Assign,
     Poll,

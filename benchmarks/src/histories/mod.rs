@@ -1,9 +1,8 @@
-//! Generates long histories like those that Eddy records: concurrent clients use a service that is
+//! Generates long histories like those that the test harness, Eddy, records: concurrent clients use a service that is
 //! either correct or has one specific bug.
 //!
-//! A [`Service`] generates operations and applies them. [`record_history`] decides when each operation
-//! begins, takes effect and ends. The seed is fixed, so the same name and length always yield the
-//! same history.
+//! A [`Service`] generates operations and applies them. [`record_history`] decides when each operation begins, takes
+//! effect and ends. The seed is fixed, so the same kind of history and the same length always yield the same history.
 
 mod counters;
 mod logs;
@@ -36,6 +35,7 @@ pub struct HistoryKind {
     /// The expected verdict.
     pub verdict: Verdict,
     workload: fn() -> AnyWorkload,
+    /// Creates the service for a history with the given number of operations.
     service: fn(usize) -> Box<dyn Service>,
 }
 
@@ -135,7 +135,7 @@ trait Service {
     /// Generates a client's next request.
     fn next_request(&mut self, client: usize, rng: &mut Rng) -> Request;
 
-    /// Applies a request, and returns its outcome and result.
+    /// Applies a request, and returns the type (`Ok` or `Fail`) and the value of its completion.
     fn apply(&mut self, client: usize, request: &Request, rng: &mut Rng) -> (Kind, Value);
 
     /// Returns *n* such that one in *n* operations gets no response. Half of those operations take
@@ -144,7 +144,7 @@ trait Service {
         u64::MAX
     }
 
-    /// Called when a client restarts as a new process after an indeterminate operation.
+    /// Resets the state of a client that got no response. As in Jepsen, that client continues under a new process ID.
     fn on_client_restart(&mut self, _client: usize) {}
 
     /// Returns the next request of the final phase, in which a single client runs alone, or `None`
@@ -157,6 +157,7 @@ trait Service {
 /// An operation to perform.
 #[derive(Clone)]
 struct Request {
+    /// The name of the operation, such as `read`. Jepsen calls it `:f`.
     f: &'static str,
     argument: Value,
 }
@@ -174,6 +175,7 @@ impl Request {
 enum ClientState {
     Idle,
     Invoked(Request),
+    /// The operation has taken effect. The fields are its name, and the type and value of its completion.
     Applied(&'static str, Kind, Value),
 }
 

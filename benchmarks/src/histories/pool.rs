@@ -26,15 +26,15 @@ impl Rng {
         self.below(n) == 0
     }
 
-    /// Returns *i* with probability 2^-(*i* + 1), capped at `max`.
+    /// Samples a number *i* with probability 2^-(*i* + 1), and returns the smaller of *i* and `max`.
     fn sample_geometric(&mut self, max: usize) -> usize {
         (self.next().trailing_zeros() as usize).min(max)
     }
 }
 
-/// A fixed number of active keys, each of which is replaced after `max_writes_per_key` writes. As in Eddy's
-/// workloads, the first slot is chosen half of the time, the second a quarter of the time, and so
-/// on.
+/// A fixed number of active keys, each of which is replaced after `max_writes_per_key` writes. Each active key occupies
+/// a slot. As in the test harness's workloads, the first slot is chosen half of the time, the second a quarter of the
+/// time, and so on.
 pub struct KeyPool {
     /// The key in each slot, and the number of writes to it.
     slots: Vec<(u64, u64)>,

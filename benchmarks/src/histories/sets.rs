@@ -16,8 +16,8 @@ pub struct CorrectSet {
 }
 
 impl CorrectSet {
-    /// Creates an empty set. `add_function` is the name of the insert operation in the history. Five of the operations
-    /// are reads, at regular intervals.
+    /// Creates an empty set. `add_function` is the name of the insert operation in the history. `operations` is the
+    /// length of the history, which includes five reads at regular intervals.
     pub fn new(add_function: &'static str, operations: usize) -> CorrectSet {
         CorrectSet {
             add_function,

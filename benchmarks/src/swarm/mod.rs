@@ -1,4 +1,7 @@
 //! Checks that `eddy test NAME --swarm` finds the known bugs in flawed programs, and accepts correct programs.
+//!
+//! A *swarm* is a search over many short runs, each with a cluster and faults that are generated from a seed. A *flaw*
+//! is a known mistake in a program. *Shrinking* a failed run reduces it to a smaller run that still fails.
 
 mod search;
 
@@ -53,7 +56,7 @@ const SOLUTIONS: [(&str, &str); 13] = [
     ("jobs", "jobs"),
 ];
 
-/// A flaw that a swarm found.
+/// A flaw that a swarm found, with the seed of the failed run.
 struct Bug<'a> {
     node: &'a ProgramUnderTest,
     seed: u64,
@@ -66,8 +69,7 @@ struct Bug<'a> {
 ///
 /// # Errors
 ///
-/// Returns an error if a name is unknown, if Go, Python or a built program is missing, or if a
-/// swarm ends without an assessment.
+/// Returns an error if a name is unknown, if Go, Python or a built program is missing, or if a swarm is inconclusive.
 pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<()> {
     check_names(names)?;
     let is_selected =
@@ -147,7 +149,7 @@ fn go_node(flaw: &str, challenge: &'static str) -> Result<ProgramUnderTest> {
     })
 }
 
-/// Adds a row for each flawed program and one for their total. Returns the bugs that were found.
+/// Adds a row for each flawed program and one for their total. Returns the flaws that were found.
 fn find_flaws<'a>(
     table: &mut Table,
     label: &str,
@@ -176,8 +178,8 @@ fn find_flaws<'a>(
     Ok(bugs)
 }
 
-/// Adds a row for each shrunk failure. Every failure must meet the targets, so only the worst time and size are
-/// checked.
+/// Adds a row for each shrunk failure. The targets apply to every failure, so they are compared with the longest time
+/// and the largest result.
 fn shrink_raft_failures(table: &mut Table, bugs: &[Bug<'_>]) -> Result<()> {
     if bugs.is_empty() {
         return Ok(());

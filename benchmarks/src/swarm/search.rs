@@ -1,4 +1,5 @@
-//! Runs `eddy test NAME --swarm` once, and parses the results.
+//! Runs `eddy test NAME --swarm` once, and parses the results. A *swarm* searches for a failure in many short runs,
+//! each with a cluster and faults that are generated from a seed.
 
 use std::ffi::OsString;
 use std::fs;
@@ -29,6 +30,7 @@ pub struct ProgramUnderTest {
 /// The result of a swarm, as `--json` prints it.
 #[derive(Deserialize)]
 pub struct SearchResult {
+    /// Eddy's overall result, which is `solved` for a program that passes.
     assessment: String,
     reason: Option<String>,
     runs: u64,
@@ -47,14 +49,16 @@ pub struct Failure {
     pub replay: String,
 }
 
-/// The result of shrinking a failure. If no smaller run fails, this describes the original run.
+/// The result of shrinking a failure, which means searching for a smaller run that still fails.
 pub struct ShrinkResult {
+    /// The time that the shrinking took.
     pub seconds: f64,
+    /// The number of operations in the smallest failing run, which may be the original run.
     pub operations: u64,
 }
 
 impl ProgramUnderTest {
-    /// Searches for a bug with the default budget.
+    /// Searches for a bug within Eddy's default limits on a swarm.
     pub fn search(&self) -> Result<SearchResult> {
         self.search_with(&["--json"])
     }
@@ -83,7 +87,8 @@ impl ProgramUnderTest {
         })
     }
 
-    /// Runs a swarm. Returns an error if the swarm finds no failure but does not report `solved` either.
+    /// Runs a swarm. Returns an error if the swarm is inconclusive, which means that it reports neither a failure nor
+    /// `solved`.
     fn search_with(&self, options: &[&str]) -> Result<SearchResult> {
         let output = self.run_swarm(options, temporary_directory()?.path())?;
         let search: SearchResult = serde_json::from_slice(&output.stdout).with_context(|| {
@@ -114,8 +119,8 @@ impl ProgramUnderTest {
 }
 
 impl SearchResult {
-    /// Returns the seed that exposed a bug. An aborted run does not count, because a run also aborts if a node fails to
-    /// start.
+    /// Returns the seed that exposed a bug. A run that merely aborted does not count, because the cause may be a node
+    /// that failed to start rather than the bug.
     pub fn bug_seed(&self) -> Option<u64> {
         let failure = self.failure.as_ref()?;
         (failure.anomalies != ["aborted"]).then_some(failure.seed)

@@ -1,6 +1,6 @@
-//! Compares the policies in simulation. Run it with `make jobs`.
+//! Compares the load-balancing policies in simulation. Run it with `make jobs`.
 
-#[allow(dead_code, reason = "the table has no column for pauses")]
+#[allow(dead_code, reason = "the table does not use `Scenario::Pause`")]
 #[path = "../tests/jobs/cluster.rs"]
 mod cluster;
 
@@ -19,6 +19,7 @@ const SCENARIOS: [Scenario; 5] = [
     Scenario::Partition,
 ];
 
+/// The loads to measure, as fractions of the cluster's capacity.
 const UTILIZATIONS: [f64; 3] = [0.3, 0.7, 0.9];
 
 /// Measures the policies side by side.
@@ -37,7 +38,7 @@ struct Arguments {
     policies: Vec<Kind>,
 }
 
-/// The worst value of each metric over several runs.
+/// The worst value of each metric over several runs, and the number of those runs that were not valid.
 #[derive(Default)]
 struct WorstMetrics {
     /// The 99th percentile of the slowdown, which is a job's response time divided by its service time. With kills or

@@ -1,11 +1,12 @@
 //! Load balancing: every node accepts jobs from clients, and any node can run any job.
 //!
-//! Each node is both a worker with a number of slots and a balancer, which sends each job to a worker that a [`policy`]
-//! chooses. There is no central balancer, and an idle cluster sends nothing, because load reports are piggybacked on
-//! other messages.
+//! Each node is both a worker and a balancer. The worker has a number of slots, each of which runs one job at a time.
+//! The balancer sends each job to the worker that a [`policy`] chooses. There is no central balancer, and an idle
+//! cluster sends nothing, because load reports are piggybacked on other messages.
 //!
-//! Under every policy, a job runs once. If a reply is overdue, the node queries the worker about the job. The node
-//! reassigns the job only if the job definitely did not start, or if the worker is unreachable.
+//! Under every policy, a job runs once as long as its worker stays reachable. If a reply is overdue, the node queries
+//! the worker about the job. The node reassigns the job only if the job definitely did not start, or if the worker is
+//! unreachable.
 
 mod hardened;
 pub mod steps;

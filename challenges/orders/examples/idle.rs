@@ -1,4 +1,6 @@
-//! Measures the memory use of a node with 1,000 active orders, after 1,000 and after 1,000,000 orders in total.
+//! Measures the memory use of a node with 1,000 active orders, after 1,000 and after 1,000,000 orders in total. An
+//! order is active if it was requested recently. The node moves the other, idle orders from memory to an archive on
+//! disk.
 //!
 //! Runs the release binary as a single-node cluster, with its log on a real disk: `cargo build --release -p orders &&
 //! cargo run --release -p orders --example idle`. An optional argument sets the order count of the second
@@ -20,11 +22,12 @@ const ACTIVE_ORDERS: u64 = 1000;
 /// Number of requests in flight.
 const MAX_IN_FLIGHT: usize = 200;
 
-/// The node's `--idle`, in seconds. It is short enough that only about 1,000 orders are active even while thousands
-/// of new orders arrive per second.
+/// The node's `--idle` option: the seconds without a request after which an order is idle. It is short enough that only
+/// about 1,000 orders are active even while thousands of new orders arrive per second.
 const IDLE_SECS: &str = "0.2";
 
-/// Seconds during which only the active orders are requested. Must be longer than `IDLE_SECS`.
+/// Seconds during which only the active orders are requested. Must be longer than `IDLE_SECS`, so that all other orders
+/// go idle.
 const SETTLE_SECS: u64 = 10;
 
 /// A node process, with its stdin and stdout.
@@ -113,7 +116,7 @@ impl Node {
     }
 }
 
-/// Returns an order request with one to three lines, chosen from ten products.
+/// Returns an order request for one item each of one to three products, out of ten.
 fn order_request(number: u64) -> Value {
     let products = (0..=number % 3).map(|line| format!("p{}", (number + 3 * line) % 10));
     let lines = products.map(|product| json!([product, 1]));

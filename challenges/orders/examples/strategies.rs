@@ -1,5 +1,5 @@
-//! Compares the strategies in simulation. Run it with `make orders`. An optional argument selects the scenarios to
-//! run by a substring of their names.
+//! Compares the shop's replication strategies in simulation. Run it with `make orders`. An optional argument selects
+//! the scenarios to run by a substring of their names.
 
 #[path = "../tests/orders/cluster.rs"]
 mod cluster;
@@ -35,8 +35,8 @@ const DURATION: Duration = secs(20);
 struct Scenario {
     name: &'static str,
     nodes: usize,
-    /// Number of nodes, at the end of the node list, that start without shards. Only `sharded` supports spares. The
-    /// other strategies treat all nodes alike.
+    /// Number of spares: nodes at the end of the node list that start without shards. Only the `sharded` strategy
+    /// supports spares. The other strategies treat all nodes alike.
     spares: usize,
     faults: fn() -> Vec<Schedule>,
 }
@@ -53,7 +53,7 @@ const SCENARIOS: [Scenario; 5] = [
         nodes: 7,
         spares: 2,
         faults: || {
-            // The dead nodes restart for the final phase, which queries every node.
+            // The nodes stay dead until the load ends. They restart then only because the final reads query every node.
             let kill = |node, at| Kill::of(Target::Node(node)).between(at, DURATION);
             vec![kill(0, secs(3)), kill(1, secs(10))]
         },
@@ -91,6 +91,7 @@ impl Scenario {
 /// The metrics of one table row.
 #[derive(Default)]
 struct Metrics {
+    /// Number of orders that got a successful reply, in all runs together.
     orders: usize,
     ok_fraction: f64,
     latencies: Vec<Duration>,

@@ -7,9 +7,9 @@
 //! newly joined nodes (module `registration`). Idle orders move from memory to the [`archive`]. Module `node` routes
 //! requests to shard leaders, and module `orders` coordinates the phases of an order: reserve, settle and decide.
 //!
-//! The README builds up to this solution in steps, which reuse as much of the solution's code as possible.
-//! [`Strategy`] lists the steps, and module `steps` implements them. Module `primary` replaces the Raft groups with
-//! primary-backup replication.
+//! The README builds up to this solution in steps, which reuse as much of the solution's code as possible. [`Strategy`]
+//! lists the steps, and module `steps` implements them. Some of the steps use primary-backup replication (module
+//! `steps::primary`) instead of Raft groups.
 
 mod hardened;
 mod steps;
@@ -61,7 +61,7 @@ pub struct Options {
     pub replace_after: Option<Duration>,
     /// Time without requests after which an order may be evicted from memory.
     pub idle: Duration,
-    /// Minimum size of the log file, in bytes, before its growth triggers a snapshot.
+    /// Size in bytes that the log file must reach before a snapshot replaces it because of its size.
     pub log_bytes_min: u64,
 }
 
@@ -82,7 +82,7 @@ impl Default for Options {
 /// A request from a client, or a message from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
+#[allow(missing_docs, reason = "the workload's protocol documents these fields")]
 pub enum Request {
     /// Adds stock.
     Restock {
@@ -90,7 +90,7 @@ pub enum Request {
         product: String,
         quantity: u64,
     },
-    /// Places an order. Either all of its lines are sold, or none.
+    /// Places an order. Each line is a product and a quantity. Either all lines are sold, or none.
     Order {
         order: String,
         lines: Vec<(String, u64)>,
@@ -120,7 +120,7 @@ pub enum Request {
 /// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
+#[allow(missing_docs, reason = "the workload's protocol documents these fields")]
 pub enum Reply {
     /// The stock was added.
     RestockOk {},
@@ -258,6 +258,7 @@ fn create_raft_node(
 ) -> Result<(ShopNode<Groups>, Registration)> {
     let placement = Placement::new(options.shards, cx.nodes(), options.spares);
     let registration = Registration::new(cx, &placement, options);
+    // If shards can move, any node may hold any shard.
     let contacts = if options.replace_after.is_some() || placement.has_spares() {
         placement.contacts()
     } else {

@@ -14,6 +14,7 @@ use txn_rw_register::Registers;
 /// The parameters of a run.
 struct Scenario {
     nodes: usize,
+    /// The time between two replication rounds.
     round_ms: u64,
     latency_ms: u64,
     has_partition: bool,

@@ -1,4 +1,4 @@
-//! Public items that other crates may depend on. Neither the lesson nor the binary uses them.
+//! Public items that are kept only for compatibility with other crates. Neither the lesson nor the binary uses them.
 //!
 //! Callers may match on [`Strategy`] exhaustively, so new strategies must be added to [`Variant`] instead.
 

@@ -10,7 +10,7 @@ pub mod hardened;
 pub mod steps;
 
 mod compat;
-#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+#[allow(dead_code, reason = "its `main` is used only when the file is built as a standalone program")]
 mod simple;
 mod strategy;
 

@@ -1,5 +1,6 @@
 //! The balancer. It tracks a node's jobs and peers, and runs scheduling passes. In each pass, the policy chooses
-//! workers for the waiting jobs.
+//! workers for the waiting jobs. Every node is also a worker, with a fixed number of *slots* that each run one job at a
+//! time.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -32,6 +33,7 @@ pub struct Balancer {
     pub(crate) cx: Context,
     /// This node's index in the list of nodes.
     pub(crate) own_index: usize,
+    /// A random number that changes whenever this node restarts.
     incarnation: u64,
     pub(crate) worker: Worker,
     /// The state of every node, indexed by its position in the list of nodes. The entry for this node tracks only
@@ -44,6 +46,7 @@ pub struct Balancer {
     arrivals: RefCell<DecayingCount>,
     /// For each sender, its incarnation and the highest request number received from it.
     last_received: RefCell<BTreeMap<usize, (Option<u64>, u64)>>,
+    /// The time of the next scheduling pass, or `None` if no pass is needed.
     next_pass_at: Cell<Option<Instant>>,
     pass_requested: Notify,
 }
@@ -69,7 +72,7 @@ impl Balancer {
         }
     }
 
-    /// Sets the capacity and reports it to the other nodes.
+    /// Sets this node's capacity (its slot count and speed), and reports it to the other nodes.
     pub fn set_capacity(self: &Rc<Self>, capacity: Capacity) {
         self.worker.set_capacity(capacity);
         for (position, node) in self.cx.nodes().iter().enumerate() {
@@ -81,7 +84,8 @@ impl Balancer {
         self.request_pass();
     }
 
-    /// Accepts a job from a client. The receiver resolves to the worker that ran the job.
+    /// Accepts a job with `units` units of work from a client. Returns a channel that yields the worker that ran the
+    /// job.
     pub fn submit(self: &Rc<Self>, id: &JobId, units: u64) -> oneshot::Receiver<WorkerIndex> {
         self.arrivals.borrow_mut().add(Instant::now());
         let receiver = self.intake.borrow_mut().accept_job(id, units, None);
@@ -89,8 +93,8 @@ impl Balancer {
         receiver
     }
 
-    /// Accepts a job from another node, to run here or on any worker. Completes when the job has run or has been
-    /// refused.
+    /// Accepts a job from another node. With `Mode::Anywhere`, this node chooses a worker for the job. Otherwise it
+    /// runs the job itself. Completes when the job has run or has been refused.
     pub async fn handle_run_request(self: &Rc<Self>, from: usize, run: Run) -> Outcome {
         let arrived_at = Instant::now();
         self.record_report(from, &run.report, Some(run.number));
@@ -138,8 +142,8 @@ impl Balancer {
         Answer { outcome, report }
     }
 
-    /// Records another node's load report. `number` is the sequence number of the message, if the message was a `run`
-    /// request.
+    /// Records another node's load report. If the report arrived in a `run` request, `number` is the sequence number of
+    /// that request.
     pub fn record_report(self: &Rc<Self>, from: usize, report: &Report, number: Option<u64>) {
         let incarnation = Some(report.incarnation);
         let last_received = &mut *self.last_received.borrow_mut();
@@ -152,7 +156,7 @@ impl Balancer {
         self.request_pass();
     }
 
-    /// Returns this node's load report for the node at `position`.
+    /// Returns a report of this node's load, to be sent to the node at index `position`.
     pub(crate) fn load_report_for(&self, position: usize) -> Report {
         let now = Instant::now();
         let free_at = self.worker.free_at(now).into_iter();
@@ -283,13 +287,15 @@ impl Balancer {
         workers.collect()
     }
 
+    /// Returns whether a worker is healthy enough to get another job. This node always is.
     fn is_usable(&self, worker: &Candidate) -> bool {
         let peer = &self.peers.borrow()[worker.position];
         worker.position == self.own_index || peer.health.is_usable(worker.outstanding)
     }
 
-    /// Returns the dispatcher, which is the peer that has recently sent this node the most jobs. Returns `None` if no
-    /// usable peer has sent more jobs than clients have.
+    /// Returns the dispatcher: the peer that has recently sent this node the most jobs, and to which a policy may
+    /// forward jobs. A peer qualifies only if it is usable and has sent this node more jobs than the clients have.
+    /// Returns `None` if no peer qualifies.
     fn dispatcher(&self, now: Instant) -> Option<usize> {
         let peers = self.peers.borrow();
         let own_arrivals = self.arrivals.borrow().count(now);

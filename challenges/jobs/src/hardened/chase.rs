@@ -1,4 +1,7 @@
 //! Queries other nodes about overdue jobs, and probes whether nodes are alive.
+//!
+//! An *attempt* is one try at running a job on a particular node. A job is *overdue* if that node has not replied by
+//! the expected time.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,11 +24,11 @@ const PAUSE_THRESHOLD: Duration = Duration::from_millis(50);
 /// The result of an attempt to run a job on another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AttemptResult {
-    /// The job has run on this worker.
+    /// The job has run on the worker with this index.
     Ran(usize),
     /// No slot was free.
     Busy,
-    /// The node that forwarded the job has canceled the attempt.
+    /// The attempt was canceled by the node that first received the job, which had forwarded it to this node.
     Withdrawn,
     /// The node did not have the job, and will never start this attempt.
     Absent,
@@ -34,7 +37,8 @@ pub(crate) enum AttemptResult {
 }
 
 impl Balancer {
-    /// Converts an outcome to the result of the attempt. Returns `None` if the outcome is not final.
+    /// Converts the outcome in another node's reply to the result of the attempt. Returns `None` if the reply does not
+    /// end the attempt.
     pub(crate) fn attempt_result(&self, outcome: &Outcome) -> Option<AttemptResult> {
         match outcome {
             Outcome::Ran { worker, .. } => {
@@ -50,7 +54,7 @@ impl Balancer {
     }
 }
 
-/// A guard that marks a node as overdue until it is dropped.
+/// A guard that marks a node as having an overdue job. Dropping the guard removes the mark.
 struct OverdueGuard<'a>(&'a Balancer, usize);
 
 impl<'a> OverdueGuard<'a> {
@@ -66,7 +70,8 @@ impl Drop for OverdueGuard<'_> {
     }
 }
 
-/// Queries a node about a job at `query_at`, and repeats the query for as long as the node holds the job.
+/// Queries a node about a job at `query_at`, and repeats the query for as long as the job is queued or running there.
+/// After a timeout, the next query also asks the node to drop the job if the job has not started.
 pub(crate) async fn poll_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,
@@ -103,7 +108,8 @@ pub(crate) async fn poll_job_status(
     }
 }
 
-/// Queries a node about a job once. Returns `None` on a timeout.
+/// Queries a node about a job. With `withdraw`, also asks the node to drop the job if the job is still queued. Returns
+/// `None` on a timeout, but retries if this process was paused during the wait.
 async fn query_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,

@@ -1,5 +1,5 @@
-//! Sends jobs to workers and tracks each attempt. An attempt ends when the job has run, when the job is certain not
-//! to run on that worker, or when the worker is unreachable.
+//! Sends jobs to workers. Each time a job is sent counts as an *attempt*. An attempt ends when the job has run, when
+//! the job is certain not to run on that worker, or when the worker is unreachable.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -87,8 +87,9 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     });
 }
 
-/// Returns the highest possible attempt with the same `round`. Canceling it also cancels every retry that a
-/// dispatcher makes in that round.
+/// Returns the highest possible attempt in the same round. Attempts are ordered by `round`, which counts the retries of
+/// the job's first node, and then by `turn`, which counts a dispatcher's retries. Canceling an attempt also cancels all
+/// earlier ones, so canceling the returned attempt covers all of the dispatcher's retries.
 fn last_attempt_in_round(attempt: Attempt) -> Attempt {
     Attempt {
         turn: u32::MAX,
@@ -112,8 +113,8 @@ fn run_locally(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
         .worker
         .accept_job(&job.id, job.units, attempt, Mode::Queue);
     let Ok(receiver) = acceptance else {
-        // Only the node that forwarded the job can have canceled the attempt, and that node is now responsible for the
-        // job.
+        // The attempt was canceled. Only the node that forwarded the job to this node can have done that, and that node
+        // is now responsible for the job.
         balancer.intake.borrow_mut().remove_job(&job.id);
         return;
     };
@@ -146,7 +147,7 @@ impl Balancer {
         mode: Mode,
     ) -> AttemptResult {
         let Ok(Answer { outcome, report }) = answer else {
-            // A runtime error: the node did not accept the job, or its reply was malformed.
+            // The call itself failed: the node returned an error, or its reply was malformed.
             return AttemptResult::Unreachable;
         };
         let now = Instant::now();
@@ -160,15 +161,17 @@ impl Balancer {
             }
         }
         if attempt_result == Some(AttemptResult::Busy) {
-            // A worker refuses immediately, so the elapsed time is one round trip. Record it: an overestimated
-            // latency makes this node send jobs too early, and would otherwise never be corrected.
+            // A worker refuses immediately, so the elapsed time is one round trip. Record that time to correct the
+            // latency estimate. If the estimate is too high, this node sends jobs too early and they are refused.
+            // Without measuring refusals, such an estimate would never be corrected.
             self.peers.borrow_mut()[from].record_round_trip(now - sent_at);
         }
         self.record_report(from, &report, None);
         attempt_result.unwrap_or(AttemptResult::Absent)
     }
 
-    /// Acts on the result of an attempt: completes the job, or puts it back in the queue.
+    /// Acts on the result of an attempt at node `from`: completes the job, puts it back in the queue, or drops it if
+    /// the node that forwarded it has taken it back.
     async fn apply_attempt_result(
         self: &Rc<Self>,
         job: Job,
@@ -190,8 +193,9 @@ impl Balancer {
         }
     }
 
-    /// Looks for a job that `unreachable_node` may have assigned to any other node, and cancels the attempt on
-    /// each node that does not have the job.
+    /// Searches all other nodes for a job that was forwarded to the dispatcher `unreachable_node`, which may have
+    /// assigned the job to any of them. Cancels the attempt on each node that does not have the job. Returns the worker
+    /// that ran the job, or `None` if the job was not found.
     async fn locate_job(
         self: &Rc<Self>,
         job: &Job,

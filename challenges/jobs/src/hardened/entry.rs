@@ -12,6 +12,7 @@ use crate::steps::Job;
 
 /// A job that has not completed yet.
 struct OpenJob {
+    /// The current attempt to run the job. Each retry is a new attempt.
     attempt: Attempt,
     /// Whether another node forwarded the job.
     is_passed: bool,
@@ -34,7 +35,9 @@ pub struct Intake {
 }
 
 impl Intake {
-    /// Accepts a job. If the job is already open, only adds a waiter.
+    /// Accepts a job, and returns a channel that yields the worker that ran it. A job that is already open or recently
+    /// completed is not queued again. `forwarded_attempt` is the attempt of the node that forwarded the job, or `None`
+    /// if the job is from a client.
     pub fn accept_job(
         &mut self,
         id: &JobId,
@@ -105,7 +108,8 @@ impl Intake {
         &mut self.waiting_jobs
     }
 
-    /// Puts a job back in the queue as a new attempt.
+    /// Puts a job back in the queue as a new attempt. The node that received the job from the client counts its retries
+    /// in `round`. A node to which the job was forwarded counts its retries in `turn`.
     pub fn requeue(&mut self, job: Job) {
         if let Some(open_job) = self.open_jobs.get_mut(&job.id) {
             if job.is_passed {

@@ -8,8 +8,8 @@ use tokio::time::Instant;
 
 use crate::hardened::message::JobId;
 
-/// How long a node remembers a finished job or a canceled attempt. If a `run` message is delayed beyond this time,
-/// its job can run twice. Increasing the retention costs memory.
+/// How long a node remembers that a job has finished, or that an attempt to run it was canceled. If a request to run
+/// the job is delayed beyond this time, the job can run twice. Increasing the retention costs memory.
 const RETENTION: Duration = Duration::from_secs(300);
 
 /// A value for each job, kept for at least [`RETENTION`] after it was inserted.

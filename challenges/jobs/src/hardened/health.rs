@@ -10,17 +10,19 @@ pub const MAX_MISSED_REPLIES: u32 = 2;
 /// The interval between probes of a suspected worker. Probes are sent only when a new job arrives.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The initial limit on outstanding jobs for a worker that has recovered. Each reply raises the limit by one.
+/// The *window* of a worker is its limit on outstanding jobs, which are jobs that await its reply. This is the window
+/// of a suspected worker that has just recovered. Each reply raises the window by one.
 const RECOVERY_WINDOW: usize = 1;
 
-/// The upper bound of the limit on outstanding jobs. It is high enough never to matter in practice.
+/// The largest window, and the window of a worker that was never suspected. It is high enough never to matter in
+/// practice.
 const MAX_WINDOW: usize = 1024;
 
 /// The health of one worker.
 #[derive(Debug)]
 pub struct Health {
     missed_replies: u32,
-    /// The number of overdue jobs with a status query in progress.
+    /// The number of jobs whose reply is overdue and that this node is currently querying the worker about.
     overdue_jobs: u32,
     /// The maximum number of outstanding jobs.
     window: usize,
@@ -49,7 +51,7 @@ impl Health {
         self.missed_replies >= MAX_MISSED_REPLIES
     }
 
-    /// Records a message from the worker.
+    /// Records any message from the worker, which shows that the worker is alive.
     pub fn record_message(&mut self) {
         if self.is_suspected() {
             self.window = RECOVERY_WINDOW;
@@ -67,7 +69,7 @@ impl Health {
         self.missed_replies += 1;
     }
 
-    /// Records the start or the end of a status query about an overdue job.
+    /// Records that a status query about an overdue job has started (`true`) or ended (`false`).
     pub fn set_overdue(&mut self, is_overdue: bool) {
         if is_overdue {
             self.overdue_jobs += 1;

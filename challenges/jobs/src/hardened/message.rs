@@ -39,17 +39,18 @@ pub struct Report {
     pub free_in_us: Vec<u64>,
     /// The number of running and queued jobs.
     pub jobs: usize,
-    /// The highest [`Run::number`] that the worker has received from the recipient. The report does not reflect later
-    /// requests.
+    /// The highest [`Run::number`] that the worker has received from the report's recipient. The report does not
+    /// include jobs with higher numbers.
     pub seen: u64,
 }
 
-/// An attempt to run a job. The attempts of one job are totally ordered.
+/// An attempt to run a job. The attempts of one job are ordered by `round` and then by `turn`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Attempt {
     /// The retry count at the node that received the job from the client.
     pub round: u32,
-    /// The attempt number within a round, counted by the node to which the job was forwarded.
+    /// The attempt number within one `round`. If the job was forwarded to another node (with `Mode::Anywhere`), that
+    /// node counts its own attempts here, from 1. Otherwise this is 0.
     pub turn: u32,
 }
 
@@ -100,7 +101,7 @@ pub struct StatusQuery {
 #[deprecated(since = "0.2.0", note = "renamed to `StatusQuery`")]
 pub type Ask = StatusQuery;
 
-/// An answer to [`Run`], [`StatusQuery`] or a probe.
+/// An answer to [`Run`], [`StatusQuery`] or a probe, which is a request that only checks whether a node is alive.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Answer {
     /// The status of the job or the node.

@@ -1,5 +1,5 @@
-//! The balancer and the worker. Together they ensure that each job runs once, regardless of the policy that assigns
-//! jobs to workers.
+//! The balancer and the worker. Together they ensure that each job runs once as long as its worker stays reachable,
+//! regardless of the policy that assigns jobs to workers.
 
 pub(crate) mod balancer;
 pub(crate) mod chase;

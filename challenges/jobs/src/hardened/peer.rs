@@ -71,15 +71,18 @@ pub struct Peer {
     pub outstanding: usize,
     /// A decaying count of the jobs that the peer has assigned to this node.
     pub received_jobs: DecayingCount,
+    /// A number that changes when the peer restarts. This field and the next three come from the peer's latest report.
     incarnation: Option<u64>,
     capacity: Option<Capacity>,
+    /// The time at which each of the peer's slots will be free. A slot runs one job at a time.
     free_at: Vec<Instant>,
+    /// The number of running and queued jobs.
     jobs: usize,
     /// The highest sequence number that the peer has reported receiving.
     last_acked_number: u64,
     /// The sequence number of the last job sent to the peer.
     last_sent_number: u64,
-    /// The sequence number and expected end of each job in flight to the peer.
+    /// The sequence number and expected end time of each job that was sent to the peer but is not in its latest report.
     in_flight: VecDeque<(u64, Instant)>,
     round_trip: RoundTripEstimate,
     peak_response_time: Duration,
@@ -103,11 +106,13 @@ impl Peer {
         MIN_REPLY_TIMEOUT.max(mean + self.round_trip.deviation * 4)
     }
 
-    /// Applies a report, unless it is older than the latest one.
+    /// Updates this view from the peer's load report. An outdated report counts only as evidence that the peer is
+    /// alive.
     pub fn apply_report(&mut self, report: &Report, now: Instant) {
         self.health.record_message();
         // Sequence numbers start over when this node restarts. If the report acknowledges a number that this node has
-        // not used yet, the number is from before the restart. Ignore it, or all later reports would look stale.
+        // not used yet, the number is from before the restart. Ignore that number, or all later reports would look
+        // stale.
         let acked_number = if report.seen <= self.last_sent_number {
             report.seen
         } else {
@@ -133,7 +138,8 @@ impl Peer {
         self.in_flight.retain(|&(number, _)| number > acked_number);
     }
 
-    /// Returns the policies' view of the worker, or `None` if its capacity is unknown.
+    /// Returns this peer as a candidate that a load-balancing policy can choose, or `None` if its capacity is unknown.
+    /// `position` is the peer's index in the list of nodes.
     pub fn candidate(&self, position: usize, now: Instant) -> Option<Candidate> {
         let mut candidate = Candidate {
             position,
@@ -151,7 +157,7 @@ impl Peer {
     }
 
     /// Records that a job is sent, and returns its sequence number. A job sent with `Mode::Anywhere` is not counted
-    /// against the peer's slots.
+    /// against the peer's slots, because the peer may pass it on to another worker.
     pub fn record_sent_job(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
         self.last_sent_number += 1;
         self.outstanding += 1;
@@ -186,7 +192,8 @@ impl Peer {
         self.round_trip.record_round_trip(round_trip);
     }
 
-    /// Records a response time. A peak takes effect immediately and then decays.
+    /// Records a response time. A time above the current average replaces the average at once. A shorter time lowers
+    /// the average gradually.
     pub fn record_response_time(&mut self, elapsed: Duration, now: Instant) {
         self.peak_response_time = if elapsed > self.peak_response_time {
             elapsed
@@ -223,6 +230,8 @@ mod tests {
         }
     }
 
+    /// After a restart of this node, the peer still acknowledges sequence number 500, which this node used before the
+    /// restart.
     #[test]
     fn stale_report_after_restart_does_not_block_new_reports() {
         let (mut peer, now) = (Peer::default(), Instant::now());

@@ -1,4 +1,7 @@
 //! The worker, which runs jobs in a fixed number of slots, queues the rest, and records which jobs have run.
+//!
+//! Each request to run a job belongs to a numbered *attempt*. The sender can cancel an attempt, so that a delayed
+//! request does not start a job that has been sent elsewhere.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -14,8 +17,8 @@ use crate::hardened::message::{Attempt, Capacity, JobId, Mode};
 /// because the sender's predictions are accurate only to a millisecond.
 const ARRIVAL_TOLERANCE: Duration = Duration::from_millis(2);
 
-/// The maximum amount by which a job's start time is backdated to compensate for a late timer. A longer delay may
-/// mean that the process was paused.
+/// The maximum amount by which a job's start time is backdated if the timer for the previous job's end fires late. A
+/// longer delay is not compensated, because it may mean that the process was paused.
 const MAX_TIMER_DELAY: Duration = Duration::from_millis(2);
 
 /// The status of a job on this worker.
@@ -110,7 +113,8 @@ impl Worker {
         let mut free_at: Vec<Instant> = state.running.values().copied().collect();
         free_at.resize(free_at.len().max(capacity.slots), now);
         free_at.sort_unstable();
-        // If more jobs are running than there are slots, the first jobs to end do not free a slot.
+        // After the capacity is reduced, more jobs may be running than there are slots. The first jobs to end then do
+        // not free a slot.
         free_at.drain(..free_at.len() - capacity.slots);
         for queued in &state.queue {
             free_at[0] = free_at[0].max(now) + capacity.service_time(queued.units);
@@ -119,8 +123,8 @@ impl Worker {
         free_at
     }
 
-    /// Accepts a job. The receiver resolves when the job has run, and fails if the job is withdrawn. A job that is
-    /// already queued, running or finished is not queued again.
+    /// Accepts a job. Returns a channel that completes when the job has run, and fails if the job is withdrawn from the
+    /// queue. A job that is already queued, running or finished is not queued again.
     ///
     /// # Errors
     ///
@@ -216,7 +220,7 @@ impl Worker {
             return JobStatus::Absent;
         }
         drop(state);
-        // Estimate the end as the time at which all slots are free.
+        // The job is queued. Estimate its end as the time at which all slots are free.
         let now = Instant::now();
         JobStatus::Held(self.free_at(now).last().copied().unwrap_or(now))
     }

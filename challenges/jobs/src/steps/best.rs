@@ -1,4 +1,5 @@
-//! Step 4, `best`: jobs stay unassigned until a slot is free, and short jobs go first.
+//! Step 4, `best`: jobs stay unassigned until a slot is free, and short jobs go first. A *slot* is a worker's capacity
+//! to run one job at a time.
 //!
 //! - *Late binding*: a waiting job is not assigned to a worker, so no slot idles while jobs queue elsewhere. The node
 //!   uses job sizes to predict when each slot will be free, and times each job to arrive at that moment.
@@ -17,12 +18,12 @@ use super::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 use crate::hardened::message::Mode;
 
 /// A job's deadline is its arrival time plus this multiple of its running time. The value was tuned at 70% and 90%
-/// load. With a value of 4, long jobs delay short ones as soon as the cluster is overloaded. Without a limit, the
-/// order is shortest job first, and long jobs starve during an overload.
+/// load. With a value of 4, long jobs delay short ones as soon as the cluster is overloaded. With an infinite value,
+/// the order is shortest job first, and long jobs starve during an overload.
 const SLOWDOWN_LIMIT: u32 = 32;
 
-/// A job counts as long if it has more than this many units. Long jobs account for about one in forty jobs, and for a
-/// quarter of the work.
+/// A job counts as long if it has more than this many units of work. Long jobs account for about one in forty jobs, and
+/// for a quarter of the work.
 const LONG_JOB_UNITS: u64 = 10;
 
 /// The share of slots that long jobs may occupy. With a higher value, short jobs find all slots busy. With a value

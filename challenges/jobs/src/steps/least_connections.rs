@@ -1,7 +1,8 @@
 //! The `least-connections` policy, which chooses the worker with the fewest outstanding jobs from this node.
 //!
-//! The count includes queued jobs, so a worker that is slow or has long jobs gets fewer new ones. However, the policy
-//! ignores job sizes, the jobs of other nodes, and the capacity of workers.
+//! A job is outstanding until the worker replies that it has run. The count therefore includes queued jobs, so a worker
+//! that is slow or has long jobs gets fewer new ones. However, the policy ignores job sizes, the jobs of other nodes,
+//! and the capacity of workers.
 
 use glomers::Random;
 

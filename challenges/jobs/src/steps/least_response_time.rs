@@ -1,8 +1,9 @@
 //! The `least-response-time` policy, which chooses the worker with the lowest recent response time.
 //!
-//! The cost of a worker is `response * (outstanding + 1)`, where `response` is the peak EWMA of its response times,
-//! as in Finagle and Linkerd. A slow response raises this moving average immediately, and the average then decays
-//! slowly. When job sizes differ by a factor of 100, one long job makes its worker look slow.
+//! The cost of a worker is `response * (outstanding + 1)`, as in Finagle and Linkerd. `outstanding` is the number of
+//! this node's jobs that await the worker's reply. `response` is the peak EWMA (exponentially weighted moving average)
+//! of the worker's response times: a slow response raises the average immediately, and the average then decays slowly.
+//! When job sizes differ by a factor of 100, one long job makes its worker look slow.
 
 use glomers::Random;
 

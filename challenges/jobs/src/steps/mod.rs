@@ -1,4 +1,5 @@
-//! The policies that choose a worker for each job.
+//! The policies that choose a worker for each job. Every node is a worker with a number of *slots*, each of which runs
+//! one job at a time.
 //!
 //! A policy uses only its node's local view, handles one job at a time, and sends no messages. To add a policy,
 //! implement [`Policy`] in a new file and add it to [`Kind`].
@@ -55,7 +56,8 @@ pub struct Candidate {
     pub free_at: Vec<Instant>,
     /// The number of jobs that this node has sent to the worker and that still await a reply.
     pub outstanding: usize,
-    /// The number of running and queued jobs from all nodes, according to the worker's latest report.
+    /// The number of running and queued jobs from all nodes, according to the worker's latest report, plus the jobs
+    /// that this node has sent since.
     pub jobs: usize,
     /// The worker's response time as a peak EWMA, a moving average that jumps to each new peak. It is zero before the
     /// first reply.
@@ -115,11 +117,12 @@ impl Candidate {
 pub struct Situation<'a> {
     /// The current time.
     pub now: Instant,
-    /// The position of this node.
+    /// The position of this node, which is its index in the list of nodes.
     pub me: usize,
-    /// The usable workers, in the order of their positions; there is at least one.
+    /// The workers that may get a job, in the order of their positions; there is at least one.
     pub workers: &'a [Candidate],
-    /// The peer that assigns the most jobs, if it assigns more than this node does.
+    /// The position of the peer that has recently sent this node the most jobs. This is `None` if no peer has sent more
+    /// jobs than the clients have.
     pub dispatcher: Option<usize>,
 }
 

@@ -1,7 +1,7 @@
 //! Step 1, `random`: choose a worker uniformly at random.
 //!
 //! This policy needs no state, and balances well if jobs are numerous, short and similar. It ignores the load and the
-//! capacity of workers, so a worker with too few slots stays overloaded.
+//! capacity of workers, so a worker with less capacity than the others stays overloaded.
 
 use glomers::Random;
 

@@ -1,7 +1,7 @@
 //! Step 2, `round-robin`: choose each worker in turn.
 //!
-//! This policy spreads the *number* of jobs evenly, which is enough if jobs and workers are all alike. Every node
-//! keeps its own position in the rotation, and ignores job sizes and worker capacities.
+//! This policy spreads the *number* of jobs evenly, which is enough if jobs and workers are all alike. Every node runs
+//! its own rotation, and ignores job sizes and worker capacities.
 
 use glomers::Random;
 
@@ -10,7 +10,7 @@ use super::{Choice, Job, Policy, Situation};
 /// Chooses the next worker in the node list.
 #[derive(Default)]
 pub struct RoundRobin {
-    /// The position of the most recently chosen worker.
+    /// The index of the most recently chosen worker in the node list, or `None` before the first job.
     last: Option<usize>,
 }
 

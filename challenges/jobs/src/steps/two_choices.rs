@@ -2,7 +2,8 @@
 //!
 //! With *n* queues, the length of the longest queue grows as log log *n*, compared with log *n* / log log *n* for one
 //! random choice (Mitzenmacher). This policy tolerates stale load reports, because nodes with the same information
-//! still sample different workers. Load is the number of jobs per slot in the worker's latest report.
+//! still sample different workers. A worker's load is the number of jobs in its latest report, divided by its number of
+//! slots (the jobs that it can run at once).
 
 use glomers::Random;
 use glomers::prelude::*;

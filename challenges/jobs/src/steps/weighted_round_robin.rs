@@ -1,9 +1,10 @@
-//! The `weighted-round-robin` policy, which chooses each worker in turn, in proportion to its slot count.
+//! The `weighted-round-robin` policy, which chooses each worker in turn, in proportion to its slot count (the number of
+//! jobs that it can run at once).
 //!
-//! This is nginx's smooth variant. In each step, every worker's credit grows by its weight. The worker with the most
-//! credit is chosen, and the sum of all weights is subtracted from its credit. A worker with many slots is therefore
-//! chosen at even intervals rather than in bursts. The policy uses only nominal capacities, so it ignores queue
-//! lengths and does not notice a slow worker.
+//! This is nginx's smooth variant. Each worker has a credit, and its weight is its slot count. For each job, every
+//! worker's credit grows by its weight. The worker with the most credit is chosen, and the sum of all weights is
+//! subtracted from its credit. A worker with many slots is therefore chosen at even intervals rather than in bursts.
+//! The policy uses only nominal capacities, so it ignores queue lengths and does not notice a slow worker.
 
 use std::collections::BTreeMap;
 

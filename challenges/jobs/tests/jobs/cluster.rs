@@ -1,4 +1,4 @@
-//! Simulated clusters and fault scenarios for testing the policies.
+//! Simulated clusters and fault scenarios for testing the load-balancing policies.
 
 use std::time::Duration;
 
@@ -21,7 +21,8 @@ pub const LATENCY: Duration = Duration::from_micros(500);
 /// determines the order of jobs.
 const CLIENTS_PER_NODE: usize = 400;
 
-/// The capacities and faults of a cluster.
+/// The capacities and faults of a cluster. A node's capacity is its number of slots, each of which runs one job at a
+/// time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scenario {
     /// Two slots on every node.

@@ -6,6 +6,7 @@ use jobs::policy::Kind;
 
 use crate::cluster::{NODES, Scenario, cluster, load};
 
+/// Each node reports its capacity once to every other node.
 #[test]
 fn idle_cluster_sends_only_capacity_reports() {
     for_seeds(1, |seed| {

@@ -1,4 +1,4 @@
-//! An exhaustive search of all schedules of a small cluster.
+//! An exhaustive search of all schedules (orders of events) in a small cluster.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -7,7 +7,7 @@ use glomers::Context;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
-/// Two nodes get two jobs, which they may forward to each other.
+/// Node `n0` gets two jobs, and may send either of them to the other node.
 #[test]
 fn each_job_runs_once_in_every_schedule() {
     let scope = Scope::new().shared_clock().timeouts(2);

@@ -1,4 +1,5 @@
-//! Tests every policy under each fault. Each job must run once, and its reply must name the worker.
+//! Tests every policy under each fault. The workload's checker verifies that each acknowledged job ran on the worker
+//! that its reply names. A job may run twice only if a fault hit a worker while the job ran.
 
 use eddy_bench::simulation::{Run, for_seeds, secs};
 use jobs::policy::Kind;
@@ -43,6 +44,9 @@ fn pause_duplicates_only_affected_jobs() {
     assert_all_policies_survive(Scenario::Pause, |run| run.pauses() > 0);
 }
 
+/// The ratios compare the policy's p99 slowdown (response time divided by service time) with that of two reference
+/// schedulers. The *ideal* scheduler can preempt jobs. The *central* scheduler cannot, but has one queue for the whole
+/// cluster. Without preemption, a policy comes close to the ideal scheduler only at low load.
 #[test]
 fn best_policy_is_close_to_reference_schedulers() {
     let cases_for = |scenario, loads: &[f64]| {

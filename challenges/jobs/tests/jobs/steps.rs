@@ -22,8 +22,9 @@ fn slowdown(policy: Kind, scenario: Scenario) -> f64 {
     slowdown.expect("jobs ran")
 }
 
-/// The `two-choices` policy commits each job to one worker's queue on arrival, so it stays well behind a central
-/// scheduler. The `best` policy is nearly as good as a single queue for all slots.
+/// Each step's slowdown is measured relative to a central scheduler, which has one queue for all workers. The
+/// `two-choices` policy commits each job to one worker's queue on arrival, so it stays well behind that scheduler. The
+/// `best` policy nearly matches that scheduler.
 #[test]
 fn each_step_lowers_p99_slowdown() {
     let steps = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];

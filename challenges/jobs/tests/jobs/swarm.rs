@@ -1,4 +1,4 @@
-//! Swarm tests of the `best` policy under random faults.
+//! Swarm tests of the `best` policy: many short runs, each with a cluster and faults that are generated from a seed.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
@@ -15,6 +15,7 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(12), secs(4))
 }
 
+/// Runs a policy with a random load and a random skew, which is the fraction of jobs that arrive at the first node.
 pub fn run(config: &Configuration, policy: Kind) -> Run {
     let mut rng = config.rng();
     let utilization = rng.random_range(0.1..0.8);

@@ -17,10 +17,11 @@ use crate::hardened::node::ShopNode;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::ShardId;
 
-/// Identifies a request among all requests of a node, including those of its earlier incarnations.
+/// Identifies a request among all requests of a node, including those from before a restart.
 type RequestId = u64;
 
-/// Maximum number of bits in the first ID. Many JSON parsers represent integers exactly only up to 53 bits.
+/// Number of random bits in the first request ID after a start. The IDs must stay small, because many JSON parsers
+/// represent integers exactly only up to 53 bits.
 const FIRST_ID_BITS: u32 = 48;
 
 /// A batch of requests and replies from one node to another. The wire format is
@@ -45,8 +46,8 @@ pub(crate) struct PendingRequests {
 }
 
 impl PendingRequests {
-    /// Creates an empty table. IDs start at a random number, so that a restarted node ignores late replies meant for
-    /// its earlier incarnation.
+    /// Creates an empty table. IDs start at a random number, so that a restarted node ignores late replies to requests
+    /// from before the restart.
     pub(crate) fn new(cx: &Context) -> Self {
         let first_id = cx.rng().random::<u64>() >> (u64::BITS - FIRST_ID_BITS);
         Self {
@@ -99,7 +100,7 @@ impl PendingRequests {
     }
 }
 
-/// A guard that unregisters a pending request when it is dropped.
+/// A guard for a pending request. Dropping the guard unregisters the request.
 struct PendingGuard<'a> {
     pending_requests: &'a PendingRequests,
     id: RequestId,

@@ -24,11 +24,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 pub enum ShardRequest {
     /// Executes a command.
     Execute(Command),
-    /// Reads an order.
+    /// Reads the status of the order with this ID.
     Status(String),
-    /// Reads a product.
+    /// Reads the stock and sales of this product.
     Product(String),
-    /// Reads the list of joined nodes.
+    /// Reads the list of nodes that joined the cluster after its start.
     Joined,
 }
 
@@ -100,7 +100,8 @@ impl<R: Replicas> ShopNode<R> {
                     None
                 }
             };
-            // Two nodes may redirect to each other, so follow only every other redirect without a delay.
+            // Two nodes may redirect to each other, so wait before following every second redirect. This prevents a
+            // busy loop.
             should_retry_immediately = leader.is_some() && !should_retry_immediately;
             self.set_cached_leader(shard, leader);
             if !should_retry_immediately {
@@ -117,7 +118,7 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    /// Returns the node to try next: the leader if one is known, or else each contact in turn.
+    /// Returns the node to try next: the leader if one is known, or else each of the shard's possible replicas in turn.
     fn presumed_leader(&self, cx: &Context, shard: ShardId, attempt: usize) -> NodeId {
         let known_leader = self.replicas().leader(cx, shard);
         let known_leader = known_leader.or_else(|| self.cached_leader(shard));
@@ -162,6 +163,7 @@ impl<R: Replicas> ShopNode<R> {
                     return Ok(self.not_leader_reply(cx, shard));
                 };
                 let mut output = wait_for_outcome(outcome, deadline).await?;
+                // The payment's status depends on an undecided order. Complete the order, and then retry the payment.
                 if let (Output::Undecided, Command::Pay { order, .. }) = (output, &command) {
                     self.complete_open_order(cx, shard, order, deadline).await?;
                     let Some(outcome) = self.replicas().propose(cx, shard, command) else {
@@ -212,8 +214,9 @@ impl<R: Replicas> ShopNode<R> {
         ShardReply::NotLeader(remote_leader.map(|leader| leader.to_string()))
     }
 
-    /// Completes an order if it is registered but undecided at its home shard. The client that placed the order may
-    /// already have received the decision, so the order must be completed before its status is reported.
+    /// Finishes the two-phase commit of an order that is *open*: its home shard, which stores the decision, has
+    /// registered the order but has no decision yet. The client that placed the order may already have received the
+    /// decision, so the order must be completed before its status is reported.
     ///
     /// # Errors
     ///

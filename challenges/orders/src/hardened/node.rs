@@ -17,7 +17,7 @@ use crate::hardened::shop::{Command, OrderForm, Output, Product, Shard, ShardId}
 use crate::hardened::statistics::{Sales, Statistics};
 use crate::{Options, Reply, Request};
 
-/// A node of the shop, with its replicas.
+/// A node of the shop. `R` holds its shard replicas, and implements the replication strategy.
 pub(crate) struct ShopNode<R>(Rc<Inner<R>>);
 
 impl<R> Clone for ShopNode<R> {
@@ -191,7 +191,8 @@ impl<R: Replicas> ShopNode<R> {
         Ok(sales)
     }
 
-    /// Groups the lines of an order by shard. Quantities of the same product are added together.
+    /// Groups the lines of an order, each a product and a quantity, by shard. Quantities of the same product are added
+    /// together.
     ///
     /// # Errors
     ///

@@ -2,9 +2,9 @@
 //!
 //! The node that receives an order coordinates it:
 //!
-//! 1. It sends *begin* to the order's home shard, which stores the decision, and *reserve* to the shard of every
-//!    product, in parallel. If all products are in one shard, that shard sells them immediately, and the client gets
-//!    its reply after this phase.
+//! 1. It sends *begin* to the order's home shard, which will later store the decision. In parallel, it sends *reserve*
+//!    to the shard of every product. Each of those shards votes yes if it can reserve the items, and no otherwise. If
+//!    all products are in one shard, that shard sells them immediately, and the client gets its reply after this phase.
 //! 2. It sends *settle* to the shard of every product. The shards sell the items, or release their reservations if
 //!    any shard voted no. Then the client gets its reply.
 //! 3. It sends *decide* to the home shard, which closes the order.
@@ -33,7 +33,7 @@ const RECOVERY_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum number of orders that a node recovers at the same time.
 const MAX_RECOVERIES: usize = 100;
 
-/// The state of a node's recovery of unfinished orders.
+/// A node's progress in recovering orders, which means running all phases of an order that was left open.
 #[derive(Debug, Default)]
 pub(crate) struct Recovery {
     /// Orders that were open in the last scan.
@@ -126,7 +126,8 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    /// Records the decision at the home shard. If all products are in one shard, also closes the order at that shard.
+    /// Records the decision at the home shard. If all products are in one shard, also sends that shard the *settle*
+    /// command that was skipped earlier, which closes the order there.
     async fn close_order(
         &self,
         cx: &Context,

@@ -65,7 +65,8 @@ impl Placement {
         rankings
     }
 
-    /// Returns all nodes for each shard, initial replicas first.
+    /// Returns the nodes to contact when looking for each shard. A shard may have moved anywhere, so this lists all
+    /// nodes, with the initial replicas first.
     pub(crate) fn contacts(&self) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = self.initial_replicas();
         for ranking in rankings.values_mut() {
@@ -77,8 +78,7 @@ impl Placement {
     }
 
     /// Ranks the nodes for each shard. `joined` lists the spares that have joined. The first three live nodes should
-    /// hold the shard. Adding a node moves few shards, because the new node displaces only its successors on the
-    /// ring.
+    /// hold the shard. Adding a node moves few shards, because the other nodes keep their order in every ranking.
     pub(crate) fn rankings(&self, joined: &[NodeId]) -> BTreeMap<ShardId, Ranking> {
         let joined = joined
             .iter()

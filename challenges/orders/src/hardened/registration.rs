@@ -1,4 +1,4 @@
-//! The protocol by which spare nodes join the cluster.
+//! The protocol by which spares, which are nodes that start without shards, register with the cluster and so join it.
 //!
 //! A new node sends a join request to the leader of the [configuration shard](CONFIGURATION_SHARD), which stores the
 //! list of joined nodes. The leader resends the list to each node until it receives an acknowledgement. A restarted
@@ -30,7 +30,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// A node's registration settings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Registration {
-    /// True if nodes may join.
+    /// True if the cluster has spares. Without spares, the protocol does not run.
     has_spares: bool,
     /// The delay between this node's start and its registration; `None` if this node is not a spare.
     delay: Option<Duration>,
@@ -111,7 +111,8 @@ impl ShopNode<Groups> {
     fn broadcast_joined(&self, cx: &Context, acked_lengths: &AckedLengths) {
         let leader = self.replicas().leader(cx, CONFIGURATION_SHARD);
         if leader.is_none_or(|leader| *leader != *cx.id()) {
-            // Discard the acknowledgements, which may become stale: a node forgets the list when it restarts.
+            // This node is not the leader. Discard the acknowledgements, which may be stale by the time it leads again,
+            // because a peer forgets the list when it restarts.
             acked_lengths.borrow_mut().clear();
             return;
         }

@@ -25,7 +25,9 @@ pub(crate) trait Replicas: 'static {
     /// Calls `view` with the local state of a shard. Returns `None` if this node does not hold a replica.
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T>;
 
-    /// Returns an order from the local replica of its home shard. Looks both in memory and on disk.
+    /// Returns an order from the local replica of `shard`, which must be the order's home shard (the shard that stores
+    /// its decision). The default implementation looks only in memory, so a strategy that moves orders to disk must
+    /// override it.
     ///
     /// # Errors
     ///
@@ -45,7 +47,7 @@ pub(crate) trait Replicas: 'static {
     /// Records that the leader of a shard did not reply to a request.
     fn suspect_leader(&self, _shard: ShardId) {}
 
-    /// Returns the open orders of the shards that this node leads.
+    /// Returns the open orders, whose two-phase commit is unfinished, in the shards that this node leads.
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>>;
 
     /// Runs the background work of the replicas.

@@ -1,8 +1,8 @@
 //! A consistent-hash ring with virtual nodes (Karger et al., "Consistent Hashing and Random Trees",
 //! 1997).
 //!
-//! Each member owns many points on a circle, and a key belongs to the owner of the next point. When a member is
-//! added, keys move only to that member.
+//! Each member owns many points (its virtual nodes) on a circle. A key is hashed onto the same circle, and belongs to
+//! the owner of the next point. When a member is added, keys move only to that member.
 
 use glomers::stable_hash;
 

@@ -1,8 +1,8 @@
-//! Distributes sales statistics to the nodes that have no replica of a product.
+//! Distributes sales statistics to the nodes that have no replica of the product's shard.
 //!
 //! Once per round, the leader of a shard sends each peer the statistics that the peer has not acknowledged yet. The
 //! order count and the item count only grow, so the receiver keeps the larger values, and messages may be lost,
-//! duplicated or reordered. A node that has no statistics for a product requests them from the product's leader once.
+//! duplicated or reordered. A node that has no statistics for a product yet requests them from the shard's leader.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use crate::hardened::shop::{Product, Shard, ShardId};
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long to wait for an acknowledgement. If round trips took longer than this, every round would resend the same
-/// sales. The only cost of a longer timeout is that it keeps more calls open during a partition.
+/// sales. A generous timeout is cheap: it only keeps more calls open during a partition.
 pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The sales of a product.

@@ -69,7 +69,8 @@ impl Replicas for OneNode {
     }
 
     fn open_orders(&self, _: &Context) -> Vec<Rc<OrderForm>> {
-        // No order is ever open, because the only shard decides every order immediately.
+        // An order is open only while its commit is unfinished. That never happens here, because the only shard decides
+        // every order immediately.
         Vec::new()
     }
 }

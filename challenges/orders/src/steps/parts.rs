@@ -1,4 +1,5 @@
-//! Step 4: each shard has its own log, and sells its part of an order independently.
+//! Step 4: each shard has its own log, and independently sells its part of an order (the ordered products that it
+//! holds).
 //!
 //! **Wrong**: there is no atomic commit. If one shard lacks stock, the other shards have still sold their parts.
 

@@ -1,7 +1,8 @@
-//! A variant of step 2: products are sharded, and the first live replica of each shard is its primary.
+//! A variant of step 2 (primary-backup replication): a consistent-hash ring assigns products to shards, and the first
+//! live replica of each shard is its primary.
 //!
-//! **Wrong** in a partition, like step 2. A crash can also lose an order, because the primary replies before it
-//! replicates.
+//! **Wrong** in a partition, like step 2: each side has its own primary, and both sell the same items. A crash can also
+//! lose an order, because the primary replies before it replicates.
 
 use glomers::prelude::*;
 

@@ -7,8 +7,8 @@ use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_a
 use crate::cluster::Strategy;
 use crate::swarm::{has_sold_nothing, run, swarm};
 
-/// Asserts that the adversary causes no anomaly. A severe attack can block all orders, which makes the verdict
-/// unknown. Such a run is accepted.
+/// Asserts that the adversary causes no anomaly in any run of `swarm`, a set of randomly generated configurations. A
+/// severe attack can block all orders, which leaves the checker nothing to check. Such a run passes.
 fn assert_step_survives(swarm: Swarm, step: Strategy) {
     assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |config| {
         run(config, step)

@@ -13,7 +13,7 @@ use raft::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, Strategy, cluster, node_factory};
 
-/// The extra latency allowed under load. Requests that a node serves locally take 1 to 4 ms.
+/// The extra latency allowed under load. Under that load, even a request that a node serves locally takes 1 to 4 ms.
 const LOAD_ALLOWANCE: Duration = ms(4);
 
 fn load() -> Load {
@@ -93,8 +93,9 @@ fn measure_latencies(seed: Seed, sync_time: Duration, load: Load) -> Latencies {
     Latencies::from_run(&run)
 }
 
-/// A single-shard order takes two nested round trips: from the coordinator to the leaders, and from each leader to
-/// its followers. A cross-shard order does this twice, to reserve and to settle.
+/// A single-shard order takes two nested round trips, or four hops: from the node that received the order to the
+/// shard's leader and back, and from that leader to its followers and back. A cross-shard order does this twice, first
+/// to reserve the items and then to sell or release them.
 #[test]
 fn order_latency_is_four_hops_within_a_shard_and_eight_across_shards() {
     for_seeds(2, |seed| {
@@ -106,9 +107,9 @@ fn order_latency_is_four_hops_within_a_shard_and_eight_across_shards() {
     });
 }
 
-/// Each phase of four messages needs one sync at the leader and one at a follower, and each sync may have to wait for
-/// the previous one. A client request may also queue behind a message in flight to the same node, because the test
-/// harness delivers one message at a time.
+/// Each group of four hops needs one sync at the leader and one at a follower, and each sync may have to wait for the
+/// previous one. A client request may also queue behind a message in flight to the same node, because the test harness
+/// delivers one message at a time.
 #[test]
 fn load_and_disk_syncs_add_little_latency() {
     for_seeds(2, |seed| {

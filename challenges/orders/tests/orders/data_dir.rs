@@ -1,7 +1,9 @@
-//! Tests the data directory and its archive: corruption, files from earlier releases, and the lock.
+//! Tests the data directory, which holds the Raft log and the archive of idle orders: corruption, files from earlier
+//! releases, and the lock.
 //!
-//! The fixture directory contains an archive, and a log that consists of one snapshot. Together they record a restock
-//! of 10 items of `p`, and the order `o1` for one item. That order is in the archive.
+//! The fixture that `DataDir::from_earlier_release` copies (the *legacy* directory) contains an archive, and a log that
+//! consists of one snapshot. Together they record a restock of 10 items of `p`, and the order `o1` for one item. That
+//! order is in the archive.
 
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
@@ -48,6 +50,7 @@ fn corruption_loses_no_post_snapshot_writes() {
 #[test]
 fn crash_leftovers_are_removed_only_if_the_node_starts() {
     let dir = DataDir::from_earlier_release(single_shard_node);
+    // A crash leaves a half-written archive file, and a torn write at the end of the log.
     let mut files_after_crash = dir.files();
     files_after_crash.insert("archive-99".to_owned(), b"half".to_vec());
     files_after_crash
@@ -119,7 +122,8 @@ fn overflowing_quantities_are_rejected_without_effect() {
         restock("r2", 1),
         order("o1", json!([["p", u64::MAX], ["p", 1]])),
         order("o2", json!([["p", 5]])),
-        // This restock fits in the stock, but the sales could then overflow.
+        // This restock would not overflow the stock. It is rejected because the number of items sold could then
+        // overflow.
         restock("r3", 1),
         restock("r1", u64::MAX),
         json!({"type": "stock", "product": "p"}),
@@ -127,6 +131,7 @@ fn overflowing_quantities_are_rejected_without_effect() {
     let replies = DataDir::empty(single_shard_node)
         .run_requests(&requests)
         .expect("the node starts");
+    // Error code 14 is `abort`, and `None` is success.
     let codes: Vec<_> = replies.iter().map(|reply| reply["code"].as_u64()).collect();
     assert_eq!(
         codes,

@@ -12,22 +12,23 @@ use orders::Options;
 
 use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
-/// Five nodes hold the shards initially, and two join later.
+/// The cluster size. Five nodes hold the shards initially, and two spares join later.
 const NODES: usize = 7;
 
 /// The time at which the load ends. Killed nodes restart at this time, because the workload's final reads query every
 /// node.
 const LOAD_END: Duration = secs(24);
 
-/// The index and kill time of each of the two nodes that are killed. Without replacement, a shard with replicas on
-/// both loses its quorum. At least one of the eight shards has replicas on both.
+/// The index and kill time of each of the two nodes that are killed. At least one of the eight shards has replicas on
+/// both nodes. That shard loses its quorum unless the first node's replica is replaced in time.
 const KILLS: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
 fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
         spares: 2,
         replace_after,
-        // Archive orders early, so that the snapshots sent to spares must include archived orders.
+        // Move idle orders from memory to the on-disk archive early, so that the snapshots sent to spares must include
+        // archived orders.
         idle: secs(1),
         log_bytes_min: 20_000,
         ..Options::default()
@@ -123,7 +124,8 @@ fn replaced_node_replies_correctly_after_reconnecting() {
     });
 }
 
-/// Returns the number of nodes that send `append_entries` messages or replies between `from` and `to`.
+/// Returns the number of nodes that hold a replica between `from` and `to`. A node counts if it sends `append_entries`
+/// messages or replies in that period.
 fn replica_node_count(run: &Run, from: Duration, to: Duration) -> usize {
     let origin = run.journal().origin();
     let replication_events = run.journal().events().iter().filter(|event| {
@@ -137,7 +139,7 @@ fn replica_node_count(run: &Run, from: Duration, to: Duration) -> usize {
     senders.len()
 }
 
-/// When a leader removes itself from its group, operations on that shard must wait for an election.
+/// The latency bound allows for one election, which happens when a shard's leader gives up its own replica.
 #[test]
 fn shards_move_to_new_nodes_without_failed_operations() {
     for_seeds(2, |seed| {

@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule of a few events in a small cluster.
+//! Exhaustive search: explores every schedule (order of events) of a short run in a small cluster.
 
 use eddy_bench::simulation::explore::{Order, Scope, explore};
 use eddy_bench::simulation::{Load, ms};
@@ -42,8 +42,8 @@ fn last_item_is_sold_once_in_every_schedule() {
     exploration.assert_exhausted();
 }
 
-/// The products are in two shards, so the order needs two phases. The search kills a node at every point in both
-/// phases.
+/// The products are in two shards, so the order needs a two-phase commit. The search kills a node at every point in
+/// both phases.
 #[test]
 fn order_is_atomic_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);

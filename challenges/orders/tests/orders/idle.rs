@@ -1,4 +1,4 @@
-//! Tests that idle orders are archived, and restored when they are requested.
+//! Tests that idle orders move from memory to the archive on disk, and are restored when they are requested.
 
 use eddy_bench::nemesis::{Fault, Kill};
 use eddy_bench::net::Latency;
@@ -36,7 +36,7 @@ impl Storage {
         simulation.latency(Latency::constant(LATENCY))
     }
 
-    /// Returns the number of records in the snapshots of a node.
+    /// Returns the number of records (orders and restocks) in the snapshots of a node.
     fn records_in_snapshots(&self, node: &str) -> usize {
         let shards = read_log(&self.disks, node);
         shards
@@ -53,8 +53,8 @@ fn count_orders(run: &Run) -> usize {
         .count()
 }
 
-/// A snapshot contains the records that were in memory when it was taken. The workload's final reads request every
-/// order from every node. By then, most orders are only in the archive.
+/// A snapshot contains the records that were in memory when it was taken, so a small snapshot shows that most orders
+/// were archived. The workload's final reads then request every order from every node, which must read the archive.
 #[test]
 fn idle_orders_are_archived_and_restored_on_request() {
     let storage = Storage::new();
@@ -80,8 +80,8 @@ fn idle_orders_are_archived_and_restored_on_request() {
     assert!(storage.files.reads() > 0, "nothing was read");
 }
 
-/// Nodes are killed while they write segments and rewrite logs. After a restart, a node needs entries that the other
-/// nodes have already compacted into snapshots and archives.
+/// Nodes are killed while they write archive files and rewrite logs. After a restart, a node needs entries that the
+/// other nodes have already compacted into snapshots and archives.
 #[test]
 fn archived_orders_survive_kills() {
     for_seeds(2, |seed| {

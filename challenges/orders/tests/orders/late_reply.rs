@@ -1,4 +1,5 @@
-//! Tests a reply that arrives after its receiver has changed roles.
+//! Tests primary-backup replication with a late reply: a copy of the old primary's state arrives after the node that
+//! requested it has become the primary.
 
 use eddy_bench::simulation::ms;
 use orders::shop::Shard;
@@ -28,7 +29,8 @@ fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     let version = json!({"epoch": 7, "commands": 1});
     let state = json!({"state": [version, Shard::new(0)]});
 
-    // n1 asks for the state when it starts, and again when it gets a command of an unknown epoch.
+    // n1 asks for the state when it starts, and again when it gets a command from an epoch (a primary's tenure) that it
+    // does not know.
     let first_copy_request = next_matching_message(&mut n1, |body| body["primary"] == "copy");
     let command = json!({"restock": {"restock": "r0", "product": "q", "quantity": 0}});
     n1.send(

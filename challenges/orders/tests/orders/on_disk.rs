@@ -7,7 +7,7 @@ use orders::shop::{Command, Shard, ShardId};
 use raft::{Disks, Record, Wal};
 use serde::Deserialize;
 
-/// A summary of one shard's records in the log.
+/// A summary of one shard's snapshot and entries in the log.
 #[derive(Debug, Default)]
 pub struct ShardSummary {
     /// Index of the last entry that the snapshot covers.
@@ -24,7 +24,7 @@ pub struct ShardSummary {
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum NodeRecord {
-    Archive(#[allow(dead_code, reason = "only groups are read here")] Vec<u64>),
+    Archive(#[allow(dead_code, reason = "the tests read only the `Group` variant")] Vec<u64>),
     Group(ShardId, Record<Command>),
 }
 

@@ -14,7 +14,7 @@ use crate::support::disk_loss::{
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
-    // The archive is lost with the disk.
+    // Give the node an empty archive of old orders on every start, because a disk loss also destroys the archive.
     let storage = || Ok((disk, MemoryFiles::default().of(cx.id())));
     Strategy::Sharded.node(cx, storage, &Options::default())
 }
@@ -38,6 +38,7 @@ fn cluster_survives_successive_disk_losses() {
     assert_survives_rolling_disk_loss(node, load);
 }
 
+/// Two of three nodes make progress alone. Then one of the two loses its disk, and can reach only the third node.
 #[test]
 fn disk_loss_in_the_only_quorum_is_safe() {
     assert_survives_disk_loss_during_partition(node, load);

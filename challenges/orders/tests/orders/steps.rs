@@ -133,7 +133,8 @@ fn single_log_leader_handles_nearly_all_messages() {
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");
 }
 
-/// No fault is needed. The anomaly occurs as soon as a shard runs out of stock.
+/// A `leak` is stock that no accepted order accounts for. No fault is needed: as soon as one shard runs out of stock,
+/// other shards sell their parts of orders that are then rejected.
 #[test]
 fn parts_strategy_sells_partial_orders() {
     let run = cluster(1, Strategy::Parts, Options::default()).run(load());
@@ -141,7 +142,8 @@ fn parts_strategy_sells_partial_orders() {
     eprintln!("{}", run.results().explanation().unwrap_or_default());
 }
 
-/// Each order reserves the item that the other order needs.
+/// Two orders each want the only tea and the only cup. With some seeds, one order reserves the tea while the other
+/// reserves the cup, so neither gets both.
 #[test]
 fn competing_orders_can_both_be_rejected() {
     let order_lines = r#""lines": [["tea", 1], ["cup", 1]]"#;

@@ -1,4 +1,4 @@
-//! Swarm tests of the sharded strategy, with clusters and faults generated from a seed.
+//! Swarm tests of the sharded strategy: many short runs, each with a cluster and faults that are generated from a seed.
 
 use eddy_bench::check::{Analysis, Verdict};
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
@@ -16,8 +16,8 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-/// Runs a strategy with random options. Logs are short, so that snapshots are frequent. Orders are archived
-/// quickly, and disks lose unsynced writes. Up to two nodes join during the run. In half of the runs, unresponsive
+/// Runs a strategy with random options. Logs are short, so that snapshots are frequent. Idle orders move to disk
+/// quickly, and a crash loses unsynced writes. Up to two nodes join during the run. In half of the runs, unresponsive
 /// nodes are replaced, even if they are merely slow.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
@@ -60,6 +60,7 @@ fn random_faults_preserve_stock_and_orders() {
     });
 }
 
+/// Returns whether the run completed no sale. The checker reports that as an unknown verdict.
 pub fn has_sold_nothing(run: &Run) -> bool {
     let analysis: Option<&OrdersAnalysis> = run.results().workload_as();
     analysis.is_some_and(|analysis| analysis.verdict() == Verdict::Unknown)

@@ -1,4 +1,5 @@
-//! The hardened solution, which replicates write sets in rounds and resends them to a restarted node.
+//! The hardened solution. A transaction's *write set* is its last write to each register. Nodes send each other their
+//! new write sets in periodic rounds, and send the earlier ones again to a node that has restarted.
 //!
 //! The state of a node depends only on the *set* of write sets that it has received, because each register holds
 //! the value with the latest timestamp. Three properties follow:
@@ -9,8 +10,8 @@
 //! * A transaction's timestamp is later than the timestamp of every value that it may have read, so transactions
 //!   cannot read from each other in a cycle.
 //!
-//! This is *read atomic* isolation, one level above monotonic atomic view. DESIGN.md explains which anomalies this
-//! level permits, and why a system that stays available under a partition cannot do much better.
+//! This is *read atomic* isolation, which is slightly stronger than monotonic atomic view. DESIGN.md explains which
+//! anomalies this level permits, and why a system that stays available under a partition cannot do much better.
 
 pub(crate) mod integer;
 pub mod micro_op;
@@ -59,7 +60,7 @@ pub enum Reply {
 /// The writes of a transaction: the unit that nodes exchange.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct WriteSet {
-    /// The transaction's commit time, from its node's hybrid logical clock.
+    /// The transaction's commit time, from its node's hybrid logical clock, in microseconds since the Unix epoch.
     at: u64,
     /// The last value written to each register.
     writes: Vec<Write>,
@@ -68,9 +69,9 @@ pub struct WriteSet {
 impl Item for WriteSet {
     type Key = Key;
 
-    /// Returns the keys of the written registers. Once newer write sets from the same node have overwritten all of
-    /// these registers, this write set is no longer sent. A node that never received it gets the newer values
-    /// instead, and still sees only complete write sets.
+    /// Returns the keys of the written registers. The `dissemination` crate stops sending this write set once newer
+    /// write sets from the same node have overwritten all of these registers. A node that never received this write set
+    /// gets the newer ones instead, and still sees only complete write sets.
     fn keys(&self) -> Vec<Key> {
         self.writes.iter().map(|(key, _)| *key).collect()
     }

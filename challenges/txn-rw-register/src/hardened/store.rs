@@ -44,7 +44,8 @@ impl Store {
         }
     }
 
-    /// Overwrites registers unconditionally, so the last write to arrive wins.
+    /// Overwrites registers unconditionally, so the last write to arrive wins. The lesson steps without a clock use
+    /// this method, so it stores a placeholder timestamp.
     pub(crate) fn overwrite(&mut self, writes: &[Write]) {
         let writes = writes.iter();
         self.0

@@ -9,10 +9,10 @@ use glomers::Context;
 /// The timestamp of a transaction. No two transactions have the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp {
-    /// A reading of the node's [`Clock`]. A node incarnation never uses the same reading twice.
+    /// A reading of the node's [`Clock`]. Between two restarts, a node never uses the same reading twice.
     pub(crate) at: u64,
-    /// The node that executed the transaction, and its incarnation (which changes on restart). This field breaks
-    /// ties.
+    /// The node that executed the transaction, and its incarnation (which changes on restart). This field breaks ties
+    /// between equal clock readings.
     pub(crate) origin: Origin,
 }
 
@@ -45,13 +45,14 @@ impl Timestamp {
 /// this node has seen, and it is never behind the wall clock.
 ///
 /// The first property makes it a Lamport clock, which is sufficient for isolation. The second property makes the
-/// transaction order follow real time, as users expect. A purely logical clock counts transactions, so after a
-/// partition the busier side would overwrite even later writes from the other side. A restarted node would count from
-/// zero, and its writes would lose until it heard from another node.
+/// transaction order follow real time, as users expect. Without the second property, the clock would only count
+/// transactions, so after a partition the busier side would overwrite even later writes from the other side. A
+/// restarted node would count from zero, and its writes would lose until it heard from another node.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
-    /// Microseconds since the Unix epoch. A node executes less than one transaction per microsecond, so the clock
-    /// does not drift ahead of the wall clock.
+    /// The latest time that was returned or observed, in microseconds since the Unix epoch. Each transaction adds at
+    /// least one microsecond. That does not push the clock ahead of the wall clock, because a node executes less than
+    /// one transaction per microsecond.
     last: Cell<u64>,
 }
 

@@ -1,6 +1,7 @@
-//! Step 5: order transactions with a hybrid logical clock, so that the later of two writes wins.
+//! Step 5: order transactions with a hybrid logical clock, so that the later of two writes wins. Such a clock is a
+//! Lamport clock that also keeps up with the wall clock.
 //!
-//! Each update transaction still costs two messages per peer.
+//! Each transaction that writes still costs two messages per peer: the writes and their acknowledgement.
 
 use glomers::prelude::*;
 

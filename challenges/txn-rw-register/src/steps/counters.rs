@@ -15,7 +15,7 @@ use crate::steps::writes::deliver_to_all;
 /// Replicates write sets with Lamport timestamps.
 #[derive(Default)]
 pub struct Counters {
-    /// With a wall clock of zero, a hybrid logical clock is a Lamport clock.
+    /// A hybrid logical clock. This step always passes it a wall-clock time of zero, which makes it a Lamport clock.
     clock: Clock,
 }
 
@@ -29,7 +29,8 @@ impl Step for Counters {
     }
 }
 
-/// Commits a write set at the time that `next_time` returns.
+/// Commits a transaction's write set (its last write to each register) at the time that `next_time` returns, and sends
+/// the write set to all peers. Does nothing for a read-only transaction.
 pub(super) fn commit_at(
     next_time: impl FnOnce() -> u64,
     writes: Vec<Write>,

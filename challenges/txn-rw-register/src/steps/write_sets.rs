@@ -24,7 +24,8 @@ impl Step for WriteSets {
     }
 }
 
-/// Returns the last write to each register. Replicating an overwritten value would allow intermediate reads.
+/// Returns the last write to each register. The earlier writes must not be replicated, or other nodes could read values
+/// that the transaction later overwrote.
 pub(crate) fn write_set(writes: Vec<Write>) -> Vec<Write> {
     let last_writes: BTreeMap<Key, Integer> = writes.into_iter().collect();
     last_writes.into_iter().collect()

@@ -21,7 +21,8 @@ impl Step for Writes {
     }
 }
 
-/// Sends these writes to every peer in one message, and retries until the peer acknowledges the message.
+/// Sends these writes to each peer in one message, and retries until that peer acknowledges the message. `commit_time`
+/// is the transaction's logical time, or `None` in a step that has no clock.
 pub(super) fn deliver_to_all(at: Option<u64>, writes: &[Write], cx: &Context) {
     for node in cx.peers() {
         let writes = writes.to_vec();

@@ -10,8 +10,8 @@ use crate::checks::final_state;
 use crate::load::{assert_no_partial_transactions, txn_load};
 use crate::transaction::Transactions;
 
-/// Returns a swarm with short runs, which are sufficient because the protocol has no elections to wait for. Kills are
-/// excluded, because nodes do not persist their state.
+/// Returns a swarm (a set of runs with randomly generated clusters and faults). Short runs are sufficient, because the
+/// protocol has no elections to wait for. Kills are excluded, because nodes do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm()
         .clients_per_node(1..=1)

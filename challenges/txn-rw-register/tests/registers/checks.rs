@@ -44,8 +44,8 @@ pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
         .collect())
 }
 
-/// Finds Adya's G0, a cycle of transactions in which each one's write is overwritten by the next. *Read
-/// uncommitted* forbids it.
+/// Finds Adya's G0, a cycle of transactions in which each one's write is overwritten by the next. *Read uncommitted*
+/// forbids it. Returns the indexes of the transactions on or after such a cycle, or `None` if there is no cycle.
 pub fn find_write_cycle(transactions: &Transactions, state: &FinalState) -> Option<Vec<usize>> {
     let mut successors = vec![Vec::new(); transactions.all.len()];
     let mut in_degrees = vec![0_usize; transactions.all.len()];
@@ -78,8 +78,9 @@ pub fn find_write_cycle(transactions: &Transactions, state: &FinalState) -> Opti
     (!remaining.is_empty()).then_some(remaining)
 }
 
-/// Finds fractured reads, in which a transaction sees one write of another transaction but misses a second.
-/// *Monotonic atomic view* forbids this only if the stale read comes second, whereas *read atomic* always forbids it.
+/// Finds fractured reads, in which a transaction sees one write of another transaction but misses another of its
+/// writes. *Read atomic* always forbids this. *Monotonic atomic view* forbids it only if the read that misses a write
+/// comes after the read that sees one.
 pub fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
     let mut anomalies = Vec::new();
     for transaction in &transactions.all {
@@ -102,8 +103,9 @@ pub fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
     anomalies
 }
 
-/// Returns whether `value` certainly predates `writer`'s write to the register. That is the case if the register
-/// was still empty, or if `writer` itself read `value`.
+/// Returns whether `value`, which was read from register `key`, is certainly older than `writer`'s write to that
+/// register. That is the case if `value` is `None` (the register was still empty), or if `writer` itself read `value`
+/// before writing.
 fn predates_write(writer: &Transaction, key: i64, value: Option<i64>) -> bool {
     value.is_none() || writer.reads.get(&key) == Some(&value)
 }

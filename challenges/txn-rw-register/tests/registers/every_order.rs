@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule of a few events in a small cluster.
+//! Exhaustive search: explores every schedule (order of events) of a short run in a small cluster.
 
 use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::simulation::{Load, ms};
@@ -6,7 +6,7 @@ use eddy_bench::workload;
 use glomers::Context;
 use txn_rw_register::Registers;
 
-/// A transaction writes two registers, and another one reads them.
+/// One client writes two registers in each of its transactions, while another client reads both registers.
 #[test]
 fn reads_are_atomic_in_every_schedule() {
     let scope = Scope::new().timeouts(1);

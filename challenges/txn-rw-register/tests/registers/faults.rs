@@ -60,7 +60,7 @@ fn assert_totally_available(run: &Run) {
     );
 }
 
-/// Asserts only isolation, because a node that is down cannot reply to transactions.
+/// Asserts isolation but not availability, because a paused or killed node cannot reply to transactions.
 fn assert_safe(run: &Run) {
     assert_read_atomic(run);
 }
@@ -129,15 +129,17 @@ fn pauses_do_not_affect_isolation() {
     run_with_faults(schedules, |run| run.pauses() > 2, assert_safe);
 }
 
-/// A killed node loses the write sets that it has not sent. No other node has seen any of those writes, so no partial
-/// transaction remains.
+/// A killed node loses the transactions that it has not replicated yet. No other node has seen any of their writes, so
+/// no partial transaction remains. The final reads of all nodes must agree, which shows that the restarted nodes have
+/// caught up.
 #[test]
 fn restarted_node_receives_the_full_state() {
     let schedules = || vec![Kill::one().every(secs(2))];
     run_with_faults(schedules, |run| run.kills() > 2, assert_safe);
 }
 
-/// Neither the order of transactions nor their isolation depends on synchronized clocks.
+/// All nodes agree on the order of transactions even if their clocks differ. The write that is later in real time may
+/// lose, so this test does not check for lost writes.
 #[test]
 fn clock_skew_does_not_affect_isolation() {
     let schedules = || {

@@ -13,10 +13,11 @@ use txn_rw_register::{ROUND_INTERVAL, Registers};
 use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cycle};
 use crate::transaction::{Transactions, read_all_txn};
 
-/// The number of registers that the final reads cover. No test run uses this many registers.
+/// The number of registers that the final reads cover. It exceeds the number of registers that any test run writes.
 const KEY_COUNT: i64 = 2500;
 
-/// Returns the challenge's load, after which every client reads all registers.
+/// Returns the challenge's load, to be checked against the consistency model `model`. At the end, every client reads
+/// all registers (the *final reads*).
 pub fn txn_load(model: &str) -> Load {
     let reads = Invocation::new("txn", read_all_txn(KEY_COUNT));
     Load::of(workload::TxnRwRegister)
@@ -24,7 +25,7 @@ pub fn txn_load(model: &str) -> Load {
         .final_operation(reads.with("final?", true))
 }
 
-/// Returns a node with default options.
+/// Returns a node of the hardened solution, with default options.
 pub fn node(cx: &Context) -> Registers {
     Registers::new(cx, ROUND_INTERVAL)
 }

@@ -1,6 +1,7 @@
-//! Tests the transactional registers. Module [`official`] runs the challenges with their official options. Modules
-//! [`faults`] and [`swarm`] inject every kind of fault. Modules [`checks`] and [`unseen`] cover anomalies that the
-//! workload's checker cannot detect, and module [`steps`] applies those checks to the steps of the lesson.
+//! Tests the transactional registers. Module [`official`] runs the challenges with their official options. Module
+//! [`faults`] injects every kind of fault, and module [`swarm`] injects random combinations of faults. Modules
+//! [`checks`] and [`unseen`] cover anomalies that the workload's checker cannot detect, and module [`steps`] applies
+//! those checks to the steps of the lesson.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

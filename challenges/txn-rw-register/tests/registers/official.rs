@@ -12,7 +12,7 @@ use crate::load::{CLOCK_TOLERANCE, analysis, assert_model, assert_read_atomic, n
 fn run_official_load(seed: Seed, nodes: usize, has_partition: bool, model: &str) -> Run {
     let mut simulation = Simulation::new(seed).nodes(nodes, node);
     if has_partition {
-        // Split the cluster into halves, the only kind of partition that separates two nodes.
+        // Split the cluster into halves, because no other kind of partition cuts a link in a two-node cluster.
         simulation = simulation.nemesis(Partition::halves().every(secs(5)));
     }
     let load = txn_load(model).rate(1000.0).concurrency(2 * nodes);
@@ -48,7 +48,8 @@ fn two_nodes_converge_within_the_message_budget() {
     });
 }
 
-/// Covers the second part of challenge 6b, challenge 6c, and the next stronger isolation level.
+/// Covers the second part of challenge 6b, challenge 6c, and monotonic atomic view, which is one level stronger than
+/// challenge 6c requires.
 #[test]
 fn partition_affects_neither_availability_nor_atomicity() {
     for model in [

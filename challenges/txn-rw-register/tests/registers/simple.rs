@@ -15,7 +15,7 @@ fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
 }
 
-/// Strict serializability also implies that a transaction reads its own writes.
+/// This test also shows that a transaction reads its own writes, because strict serializability implies that.
 #[test]
 fn single_node_is_strictly_serializable() {
     for_seeds(1, |seed| {

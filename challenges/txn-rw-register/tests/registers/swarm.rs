@@ -1,4 +1,4 @@
-//! Swarm tests, with clusters, networks and faults generated from a seed.
+//! Swarm tests: many short runs, each with a cluster, a network and faults that are generated from a seed.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms};
 use eddy_bench::workload;

@@ -11,9 +11,10 @@ use eddy_bench::history::{History, Kind, Operation};
 pub struct Transaction {
     /// Time of the invocation.
     pub invoked_at: Duration,
-    /// Time of the reply; `None` if there was none.
+    /// Time of the successful reply, or `None` if the outcome is unknown.
     pub completed_at: Option<Duration>,
-    /// The values of its external reads: the first read of each register that the transaction has not yet written.
+    /// The values of its external reads: the first read of each register that the transaction has not yet written. A
+    /// value is `None` if the register was empty.
     pub reads: BTreeMap<i64, Option<i64>>,
     /// The last write to each register.
     pub writes: BTreeMap<i64, i64>,
@@ -22,6 +23,7 @@ pub struct Transaction {
 }
 
 impl Transaction {
+    /// Returns the transaction, or `None` if it definitely failed.
     fn from_operations(invocation: &Operation, completion: Option<&Operation>) -> Option<Self> {
         let ok_completion = completion.filter(|completion| completion.kind == Kind::Ok);
         if completion.is_some_and(|completion| completion.kind == Kind::Fail) {
@@ -60,8 +62,8 @@ impl Transaction {
 #[derive(Debug, Default)]
 pub struct Transactions {
     pub all: Vec<Transaction>,
-    /// Maps each (register, value) pair to the index of the transaction that wrote it. Intermediate writes are
-    /// excluded.
+    /// Maps each (register, value) pair to the index of the transaction that wrote it. Only a transaction's last write
+    /// to each register is included.
     writers: BTreeMap<(i64, i64), usize>,
 }
 

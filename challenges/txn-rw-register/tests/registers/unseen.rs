@@ -12,8 +12,9 @@ use crate::load::{assert_model, txn_load};
 use crate::mutants::DirtyWrites;
 use crate::transaction::Transactions;
 
-/// For monotonic atomic view, the workload checks only the anomalies that read committed forbids. The checker
-/// therefore detects a partially visible transaction only if that transaction writes a register twice.
+/// When the workload's checker is asked for monotonic atomic view, it looks only for the anomalies that read committed
+/// forbids. It therefore detects a partially visible transaction only if that transaction writes a register twice. The
+/// transactions here never do, so the checker accepts the run, and only `find_fractured_reads` reports it.
 #[test]
 fn partial_transactions_are_detected() {
     for_each_seed(|seed| {
@@ -36,11 +37,13 @@ fn partial_transactions_are_detected() {
     });
 }
 
-/// The workload's checker detects misordered writes only if a transaction read one of them before writing.
+/// The workload's checker can order two writes to a register only if the second writer read the first value.
+/// `find_write_cycle` uses the final state instead.
 #[test]
 fn dirty_writes_are_detected() {
     for_each_seed(|seed| {
-        // Use few registers and few writes to each, so that many transactions overlap and many writes are final.
+        // Use few registers and few writes to each, so that many transactions conflict and many writes are the last one
+        // to their register.
         let load = txn_load("read-uncommitted").key_count(3);
         let load = load.max_writes_per_key(3).max_txn_length(6);
         let run = Simulation::new(seed)

@@ -1,4 +1,4 @@
-//! Stores the files of an archive in a directory.
+//! Stores the files of an archive, which holds the orders that were evicted from memory, in a directory.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};

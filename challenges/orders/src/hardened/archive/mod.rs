@@ -5,9 +5,9 @@
 //! segments are merged if they are of similar size (a log-structured merge tree, O'Neil et al., 1996). Segment
 //! sizes therefore grow geometrically, and the number of segments grows logarithmically.
 //!
-//! The node's log lists the current segments along with the snapshots, which omit the archived records. An atomic
-//! rewrite of that log switches from the old segments to the new ones. A crash just before or after the rewrite
-//! leaves unreferenced files, which the node removes when it next starts.
+//! The node's Raft log lists the current segments. It also holds the snapshots of the shards, which omit the archived
+//! records. An atomic rewrite of that log switches from the old segments to the new ones. A crash just before or after
+//! the rewrite leaves unreferenced files, which the node removes when it next starts.
 
 #[cfg(unix)]
 mod directory;
@@ -30,9 +30,9 @@ use segment::{Item, Segment};
 
 use crate::hardened::shop::{Record, ShardId};
 
-/// A segment is merged with all newer segments if it has fewer than `GROWTH_FACTOR` times their total number of items.
-/// With 2, a record is written about log2(all records / new records) times. A larger factor rewrites records more
-/// often, and a smaller one leaves more segments to search.
+/// A segment is merged with all newer segments if it has fewer than `GROWTH_FACTOR` times as many records as they have
+/// together. With a factor of 2, a record is written about log2(records in the archive / records in a new segment)
+/// times. A larger factor rewrites records more often, and a smaller one leaves more segments to search.
 const GROWTH_FACTOR: u64 = 2;
 
 /// Identifies a file. Numbers are not reused.
@@ -74,9 +74,9 @@ pub(crate) struct Archive {
     /// The segments, oldest first. If several have a record with the same key, the newest segment wins.
     segments: Vec<Segment>,
     next_file_number: FileNumber,
-    /// The indexes of the segments that are being merged.
+    /// The indexes of the segments that are being merged, or `None` if no merge is in progress.
     merge_range: Option<Range<usize>>,
-    /// Replaced files that the log on disk still references.
+    /// The files of segments that a merge has replaced, but that the log on disk still references.
     replaced_files: Vec<FileNumber>,
 }
 

@@ -1,11 +1,12 @@
-//! A segment of the archive: an immutable hash table in a file, sorted by hash.
+//! A segment of the archive: an immutable hash table in a file, sorted by hash. Each *item* of the table is the record
+//! of an order or a restock, with its shard and key.
 //!
 //! The file begins with the buckets, each a sequence of items. The directory follows, with the offset and checksum
 //! of each bucket and the end offset of the last bucket. The footer has the offset of the directory, the number of
 //! items, and the base-2 logarithm of the number of buckets. All numbers are little-endian.
 //!
-//! Corruption must not make a stored key appear to be missing, because a retried request would then take effect
-//! twice. A lookup therefore verifies the checksum of the whole bucket.
+//! Corruption must not make a stored key appear to be missing, because the record is what prevents a retried request
+//! from taking effect twice. A lookup therefore verifies the checksum of the whole bucket.
 
 use std::cmp::Reverse;
 use std::io::{self, ErrorKind, Write};
@@ -296,7 +297,8 @@ impl Iterator for Items {
     }
 }
 
-/// Merges several sorted sources. If several have an item with the same key, the last source wins.
+/// Merges sorted sources, which are listed from oldest to newest. If several have an item with the same key, the newest
+/// source wins.
 struct Merge {
     sources: Vec<Source>,
 }

@@ -95,6 +95,7 @@ fn lookup_returns_the_latest_record() {
     }
 }
 
+/// The test simulates a crash by reopening the archive with an earlier list of segments.
 #[test]
 fn unreferenced_segment_is_discarded_after_a_crash() {
     let records = |numbers: std::ops::Range<u64>| -> Model {

@@ -1,4 +1,7 @@
-//! One Raft group: the replica of a shard on one node.
+//! One node's member of a Raft group, which is that node's replica of a shard.
+//!
+//! The shard keeps a *record* for each order and restock. Records that have not been used recently are evicted from
+//! memory to the node's *archive* on disk. An order is *open* while its two-phase commit is unfinished at this shard.
 //!
 //! An idle group goes to sleep. The leader attaches a sleep request to its heartbeats, and sleeps once all
 //! followers have agreed. A follower agrees only if it has committed the whole log. A sleeping group sends nothing
@@ -145,8 +148,9 @@ impl Group {
         Some(receiver)
     }
 
-    /// Handles a packet from another member. Heartbeats and replies wake a sleeping group only if they are from
-    /// another term. A packet from the current term may simply have been in flight when the group fell asleep.
+    /// Handles a packet from another member. Most packets wake a sleeping group. Heartbeats and replies to
+    /// `AppendEntries` or `PreVote` do so only if they are from another term, because those from the current term may
+    /// simply have been in flight when the group fell asleep.
     pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
         let (packet, note) = envelope.into_packet_and_note();
         let has_new_information = match &packet.rpc {
@@ -174,8 +178,8 @@ impl Group {
         }
     }
 
-    /// Advances the timers, and returns Raft's output for this iteration of the event loop, if there is any. Passes
-    /// log messages to `log`.
+    /// Returns Raft's output for this iteration of the event loop, or `None` if the group has had no input. If
+    /// `is_tick` is true and the group is awake, first checks Raft's deadlines. Passes diagnostic messages to `log`.
     ///
     /// # Errors
     ///
@@ -209,7 +213,7 @@ impl Group {
         Ok(Some(self.raft.output()))
     }
 
-    /// Removes the messages from `work`, and returns the packets to send once the log records in `work` are durable.
+    /// Removes the messages from `work`, and returns the packets to send once the log writes in `work` are durable.
     pub(super) fn take_messages(
         &mut self,
         work: &mut Work<Command>,
@@ -288,8 +292,9 @@ impl Group {
             .filter(self.raft.take_messages_during_write(now))
     }
 
-    /// Evicts idle records, which must already be archived, and replaces the applied entries with a snapshot. Skips
-    /// both steps if `must_keep_snapshot` is true. Returns the contents of the new log.
+    /// Evicts idle records, which must already be archived, and replaces the applied entries with a new snapshot. If
+    /// `must_keep_snapshot` is true and there is an earlier snapshot, keeps that snapshot instead and evicts nothing.
+    /// Returns the Raft log records for the rewritten log file.
     pub(super) fn compact(&mut self, must_keep_snapshot: bool) -> io::Result<Vec<Record<Command>>> {
         let snapshot = self.raft.persistent().snapshot.clone();
         if let Some(snapshot) = snapshot.filter(|_| must_keep_snapshot) {
@@ -331,7 +336,8 @@ impl Group {
         }
     }
 
-    /// Returns an order whose home is this shard, from memory or from the archive.
+    /// Returns an order from memory or from the archive. Returns `None` unless this shard is the order's home shard,
+    /// which stores its decision and payments.
     ///
     /// # Errors
     ///
@@ -377,7 +383,8 @@ impl Group {
             self.shard = serde_json::from_str(&snapshot.data)?;
             self.applied_index = snapshot.last_included_index;
             self.last_used.clear();
-            // The snapshot does not include the outputs of these commands, so their clients must retry.
+            // Drop the proposals that the snapshot covers. The snapshot does not include their outputs, so their
+            // clients must retry.
             self.proposals = self.proposals.split_off(&(self.applied_index + 1));
         }
         for entry in work.committed {

@@ -15,7 +15,7 @@ use crate::hardened::shop::{Command, Shard, ShardId};
 #[derive(Serialize, Deserialize)]
 pub(super) struct Layout {
     shards: u32,
-    /// The nodes that are not spares.
+    /// The nodes that hold shards from the start. The others are spares, which join later.
     first_nodes: BTreeSet<NodeId>,
 }
 
@@ -66,7 +66,7 @@ impl Layout {
     }
 }
 
-/// Returns the products in a group's snapshot and in its later restocks.
+/// Returns the products in a Raft group's snapshot, and those in the restock commands that follow the snapshot.
 fn product_names(group: &Persistent<Command>) -> Vec<String> {
     // Ignore a snapshot that cannot be parsed here. The node stops later, when the group applies that snapshot.
     let snapshot = group.snapshot.as_ref();

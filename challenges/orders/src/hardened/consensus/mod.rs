@@ -1,4 +1,4 @@
-//! The Raft groups of one node.
+//! The Raft groups of one node. Each group replicates one shard.
 //!
 //! The groups share a log file, its syncs, and the messages to other nodes. Each iteration of the event loop makes
 //! one write to the log and sends at most one message per destination.
@@ -73,13 +73,17 @@ pub(crate) struct Groups {
     placement: Placement,
     /// The initial replicas of each shard.
     initial_replicas: BTreeMap<ShardId, Ranking>,
-    /// The nodes that have joined, or `None` until this node has received the list.
+    /// The spares (nodes that start without shards) that have joined the cluster, or `None` until this node has
+    /// received the list.
     joined: RefCell<Option<Vec<NodeId>>>,
+    /// How long a replica may be unresponsive before it is replaced, or `None` to never replace replicas.
     replace_after: Option<Duration>,
+    /// The log file. The event loop takes it when the loop starts.
     wal: Cell<Option<Wal>>,
+    /// The on-disk store for the records of orders and restocks that were evicted from memory.
     archive: RefCell<Archive>,
     merge_result: MergeResult,
-    /// Time without commands after which a record is evicted from memory.
+    /// Time without commands after which a record is idle, and may be evicted to the archive.
     idle_timeout: Duration,
     /// The time at which idle records are next counted.
     next_idle_check_at: Cell<Duration>,
@@ -91,7 +95,8 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
-    /// Creates this node's initial groups, and recovers from disk any groups that the node joined later.
+    /// Creates the groups in which this node is an initial replica, and any that it joined later. Recovers their state
+    /// from disk.
     ///
     /// # Errors
     ///
@@ -138,7 +143,7 @@ impl Groups {
         Ok(groups)
     }
 
-    /// Creates the replica of a shard on this node. Ignores unknown shards.
+    /// Creates the replica of a shard on this node. Ignores a shard ID that does not exist in the cluster.
     fn add_replica(
         &self,
         cx: &Context,
@@ -166,8 +171,8 @@ impl Groups {
         self.groups.borrow_mut().insert(shard, group);
     }
 
-    /// Creates a replica for each unknown shard whose leader has sent a packet in `message`. Such a packet means that
-    /// the leader is adding this node as a learner.
+    /// Creates a replica for each shard that this node does not hold yet and whose leader has sent a packet in
+    /// `message`. Such a packet means that the leader is adding this node as a learner (a non-voting member).
     fn add_missing_replicas(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
             let is_known = self.groups.borrow().contains_key(shard);
@@ -181,7 +186,8 @@ impl Groups {
         }
     }
 
-    /// Updates the list of joined nodes, which is sorted by join time. Ignores an outdated list.
+    /// Updates the list of joined nodes, which is sorted by join time. The list only grows, so a list that is not
+    /// longer than the current one is ignored.
     pub(crate) fn update_joined(&self, joined: Vec<NodeId>) {
         let is_outdated = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
         if !self.joined.borrow().as_ref().is_none_or(is_outdated) {
@@ -295,8 +301,8 @@ impl Groups {
         }
     }
 
-    /// Removes the messages from each group's Raft output. Also adds each group's admission state, which records
-    /// whether the replica may vote, to the next write.
+    /// Removes the messages from each group's Raft output. Also adds each group's admission state to the next log
+    /// write. That state records whether the replica may vote, which it may not after a disk loss.
     fn take_messages(
         &self,
         work: &mut [(ShardId, Work<Command>)],

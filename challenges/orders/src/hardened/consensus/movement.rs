@@ -4,15 +4,15 @@
 //! nodes in order of preference, and the first three responsive nodes should hold the shard. If one of those three is
 //! not a voter yet:
 //!
-//! 1. That node catches up as a learner, while the group continues with its current voters.
+//! 1. That node catches up as a learner (a non-voting member), while the group continues with its current voters.
 //! 2. The leader removes an unresponsive voter, if there is one.
 //! 3. The leader promotes the learner to a voter.
 //! 4. If there are now more than three voters, the leader removes one that should not hold the shard.
 //!
 //! An unresponsive voter is removed before the learner is promoted, so that no quorum depends on that voter. If all
-//! voters respond, the learner is promoted first, so that the shard always has three replicas. A new leader
-//! continues from the current configuration. If the unresponsive node recovers before step 2, nothing changes. If
-//! the node recovers later, it becomes a voter again when the leader next tries to add it.
+//! voters respond, the learner is promoted first, so that the shard always has three replicas. A new leader continues
+//! from the current configuration. If the unresponsive node recovers before step 2, nothing changes. If the node
+//! recovers after its removal, the leader adds it back once `RETRY_AFTER` has passed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,7 +37,7 @@ pub(super) struct Movement {
     /// How long a voter may be unresponsive before it is replaced, or `None` to never replace voters. A new leader
     /// gives every voter an additional grace period of up to 2.4 s.
     replace_after: Option<Duration>,
-    /// True if nodes may join.
+    /// True if the cluster has spares, which are nodes that start without shards and join later.
     has_spares: bool,
     /// The nodes that may hold the shard, in order of preference. This is `None` until the list of joined nodes
     /// arrives, and the group does not move until then.
@@ -123,6 +123,7 @@ impl Movement {
         responsive.take(target_size(ranking)).cloned().collect()
     }
 
+    /// Returns whether the node is a voter that has not replied for at least `replace_after`.
     fn is_silent(&self, raft: &Raft<Command>, voter: &NodeId) -> bool {
         let silence = raft.time_since_last_reply(voter).unwrap_or_default();
         raft.is_voter(voter) && self.replace_after.is_some_and(|limit| silence >= limit)

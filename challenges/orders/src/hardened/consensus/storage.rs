@@ -1,4 +1,5 @@
-//! The durable state of a node: one log and one archive, both shared by all its Raft groups.
+//! The durable state of a node: one log file and one archive, both shared by all its Raft groups. The archive consists
+//! of immutable files called *segments*.
 //!
 //! When the log grows too large, it is replaced with snapshots of all groups. Before that, idle records (orders and
 //! restocks that have not been used recently) move to the archive, so that they take no space in memory or in the
@@ -27,11 +28,11 @@ const MAX_IDLE_RECORDS: usize = 1000;
 /// The interval at which idle records are counted. A longer interval leaves more idle records in memory.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A record of the log on disk.
+/// An entry of the log file. It is unrelated to the records of orders and restocks.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum NodeRecord {
-    /// The archive segments that hold the records omitted from the snapshots.
+    /// The archive segments that hold the orders and restocks omitted from the snapshots.
     Archive(Vec<FileNumber>),
     /// A change to the persistent state of a group.
     Group(ShardId, Record<Command>),
@@ -48,8 +49,8 @@ pub(super) struct Recovered {
 ///
 /// # Errors
 ///
-/// Returns an error if the disk is unreadable, is corrupt, or was written with a different layout. In the last two
-/// cases, no file is modified.
+/// Returns an error if the disk is unreadable, is corrupt, or was written with a different `layout` (shard count and
+/// initial nodes). In the last two cases, no file is modified.
 pub(super) fn recover(
     cx: &Context,
     disk: impl Disk,
@@ -99,10 +100,10 @@ pub(super) fn recover(
     })
 }
 
-/// The result of a background merge, once it has finished.
+/// The file number and outcome of a background merge of archive segments. It is `None` until a merge has finished.
 pub(super) type MergeResult = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
-/// Removes the log records from each group's Raft output, and returns them.
+/// Removes the pending log writes from each group's Raft output, and returns them.
 pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRecord> {
     let mut node_records = Vec::new();
     for (shard, work) in work {
@@ -113,8 +114,8 @@ pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRec
 }
 
 impl Groups {
-    /// Returns whether enough records are idle to justify evicting them. There must be at least as many idle
-    /// records as records in use, because every eviction rewrites the records in use.
+    /// Returns whether enough records are idle to justify evicting them. There must be at least as many idle records as
+    /// records in use, because evicting requires new snapshots, which write out all the records in use.
     pub(super) fn has_many_idle_records(&self) -> bool {
         let now = self.start.elapsed();
         if now < self.next_idle_check_at.get() {

@@ -6,6 +6,9 @@
 //!
 //! Outcomes are kept forever, but not all in memory. The caller may evict the record of an outcome, and must restore
 //! the record before applying a command that uses it.
+//!
+//! An order can span several shards, so it goes through a two-phase commit: the shards reserve its items, then *settle*
+//! (sell or release them), and finally the decision is recorded.
 
 mod record;
 mod shard;
@@ -25,7 +28,7 @@ pub type ShardId = u32;
 /// A quantity per product. No product occurs twice.
 pub type Quantities = Box<[(String, u64)]>;
 
-/// An order, with its lines grouped by shard. This is all that a node needs to complete the order.
+/// An order, with its products and quantities grouped by shard. This is all that a node needs to complete the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderForm {
     /// The ID of the order.
@@ -90,7 +93,8 @@ pub enum Command {
         /// True if the order is accepted.
         accepted: bool,
     },
-    /// Adds a node to the list of joined nodes, at the configuration shard.
+    /// Adds a node to the list of nodes that have joined the cluster. Only one shard, the configuration shard, keeps
+    /// that list.
     Join {
         /// The ID of the node.
         node: String,
@@ -113,6 +117,7 @@ impl raft::Command for Command {
                     .iter()
                     .map(|(_, quantities)| quantities.len())
                     .sum();
+                // These sizes are estimates. Raft uses them only to limit the size of messages.
                 96 + 24 * line_count
             }
             _ => 64,
@@ -128,8 +133,8 @@ pub enum Output {
     Done,
     /// The shard's vote: true if it has reserved its part of the order.
     Reserved(bool),
-    /// The decision on an order that all shards have settled: true if it is accepted. A refused restock is
-    /// `Decided(false)`.
+    /// The decision on an order that all shards have settled: true if it is accepted. `Decided(false)` is also the
+    /// outcome of a refused restock.
     Decided(bool),
     /// The state of the payment.
     Payment(PaymentStatus),

@@ -1,4 +1,7 @@
 //! The records that a shard stores for orders and restocks, and their keys.
+//!
+//! An order's *part* in a shard consists of the ordered products that the shard holds. The order's *home shard*, which
+//! its ID maps to, stores the decision and the payments.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +11,7 @@ use super::Command;
 /// as used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
-    /// The state of this shard's part of an order.
+    /// The state of this shard's part of an order, or `None` if no command has affected that part.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) part: Option<PartState>,
     /// The decision and the payments. Only the order's home shard stores them.
@@ -23,10 +26,10 @@ impl Record {
     }
 }
 
-/// The state of an order at its home shard, which is the shard that the order ID maps to.
+/// The state of an order at its home shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// Whether the order was accepted. `None` until all shards have settled the order.
+    /// Whether the order was accepted. `None` until every shard has sold or released its part.
     pub accepted: Option<bool>,
     /// Payments in order of arrival. If the order is accepted, the first payment is applied and the others are
     /// refunded.
@@ -38,8 +41,10 @@ pub struct Order {
 #[serde(rename_all = "snake_case")]
 pub(super) enum PartState {
     Reserved,
+    /// The shard had too few items.
     Refused,
     Sold,
+    /// The order was rejected, so the shard holds no items for it.
     Released,
 }
 

@@ -1,4 +1,8 @@
 //! The state of a shard, and the effect of each command.
+//!
+//! An order's *part* in a shard consists of the ordered products that the shard holds. A shard first reserves its part,
+//! and later *settles* the part by selling or releasing the items. The order's *home shard*, which its ID maps to,
+//! stores the decision and the payments.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -32,7 +36,7 @@ pub struct Shard {
     /// until that shard has settled its part.
     #[serde(rename = "open")]
     open_orders: BTreeMap<String, Rc<OrderForm>>,
-    /// The nodes that have joined, in join order. Empty except in the configuration shard.
+    /// The nodes that have joined the cluster, in join order. Only one shard, the configuration shard, keeps this list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     joined: Vec<String>,
 }
@@ -141,8 +145,9 @@ impl Shard {
         self.open_orders.values()
     }
 
-    /// Adds items of a product, unless the sum of all its restocks would overflow 64 bits. That sum bounds every
-    /// field of a [`Product`]. The sum only grows, so a retry of a refused restock is refused too.
+    /// Adds items of a product. Refuses with `Decided(false)` if the sum of all the product's restocks would overflow
+    /// 64 bits. No field of a [`Product`] can exceed that sum, so none can overflow. A refusal need not be recorded:
+    /// the sum only grows, so a retry is refused too.
     fn restock(&mut self, id: &str, product: &str, quantity: u64) -> Output {
         let key = restock_key(id);
         if self.holds(&key) {

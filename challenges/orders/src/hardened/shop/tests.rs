@@ -7,6 +7,8 @@ use rand::RngExt;
 
 use super::*;
 
+/// Returns an order for product `p`. `home` is the shard that stores the order's decision, and `parts` gives the
+/// quantity to take from each shard.
 fn order_form(order: &str, home: ShardId, parts: &[(ShardId, u64)]) -> Rc<OrderForm> {
     let part = |(shard, quantity): &(ShardId, u64)| (*shard, [("p".to_owned(), *quantity)].into());
     Rc::new(OrderForm {
@@ -38,11 +40,13 @@ fn reserve(shard: &mut Shard, order: &str, quantity: u64) -> bool {
     shard.apply(&Command::Reserve(form)) == Output::Reserved(true)
 }
 
+/// Sells the reserved items if `accepted` is true, and releases them otherwise.
 fn settle(shard: &mut Shard, order: &str, accepted: bool) {
     let order = order.into();
     shard.apply(&Command::Settle { order, accepted });
 }
 
+/// Records the order's final decision, as its home shard does.
 fn decide(shard: &mut Shard, order: &str, accepted: bool) {
     let order = order.into();
     shard.apply(&Command::Decide { order, accepted });
@@ -171,7 +175,7 @@ fn random_command(rng: &mut impl rand::Rng) -> Command {
     let mut id = |kind: char, count: u32| format!("{kind}{}", rng.random_range(0..count));
     let (order, payment, restock) = (id('o', 12), id('y', 3), id('r', 12));
     let number: u64 = order[1..].parse().expect("a number");
-    // The same order ID must always have the same lines.
+    // The same order ID must always have the same parts.
     let parts = match number % 3 {
         0 => vec![(1, 1 + number % 2)],
         1 => vec![(1, 1), (2, 1)],

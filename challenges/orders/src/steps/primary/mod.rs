@@ -1,9 +1,10 @@
 //! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands and
 //! forwards them to the backups.
 //!
-//! A [`Step`] chooses the primary, and decides when the client gets its reply. Both implementations assume that a
-//! silent node has crashed. A partition can therefore cause split brain, in which two primaries sell the same
-//! items. When the partition heals, one primary overwrites its state with the other's.
+//! Each lesson step that uses this module implements [`Step`], which chooses the primary and decides when the client
+//! gets its reply. Both of these steps (`bully` and `ring`) assume that a silent node has crashed. A partition can
+//! therefore cause split brain, in which two primaries sell the same items. When the partition heals, one primary
+//! overwrites its state with the other's.
 
 mod replica;
 
@@ -63,7 +64,7 @@ pub enum Message {
 pub enum Answer {
     /// The command was executed, or is buffered until its predecessors arrive.
     Executed,
-    /// The state of a shard, or `None` if the receiver is not its primary.
+    /// The state of a shard, or `None` if the replying node is not its primary.
     State(Option<(Version, Shard)>),
 }
 
@@ -239,7 +240,8 @@ impl PrimaryBackup {
         self.0.is_ready.set(true);
     }
 
-    /// Replaces each local replica with a copy of its primary's state, if the primary replies.
+    /// Replaces each local replica with a copy of its primary's state, if the primary replies. The primary is not known
+    /// yet, so this asks every peer.
     pub(crate) async fn fetch_all_states(&self, cx: &Context) {
         for shard in self.0.members.keys() {
             for peer in cx.peers() {

@@ -24,7 +24,7 @@ pub(super) struct Replica {
     version: Version,
     /// True if this node was the primary for the last command.
     is_primary: bool,
-    /// Commands that arrived before their predecessors.
+    /// Commands that arrived before their predecessors, keyed by their number within the epoch.
     out_of_order: BTreeMap<u64, Command>,
 }
 
@@ -62,7 +62,7 @@ impl Replica {
     }
 
     /// Executes a command from the primary once its predecessors have been executed. Returns false if this replica
-    /// is in another epoch or has missed commands.
+    /// needs a copy of the primary's state, because it is in another epoch or its buffer is full.
     pub(super) fn apply_from_primary(&mut self, version: Version, command: Command) -> bool {
         self.is_primary = false;
         if self.version.epoch != version.epoch {
@@ -75,8 +75,8 @@ impl Replica {
         self.out_of_order.len() < MAX_OUT_OF_ORDER
     }
 
-    /// Replaces the local state with `state` from the primary, unless `state` is stale. `version_at_request` is the
-    /// version that this replica had when it requested the state.
+    /// Replaces the local state with the primary's `state` and `version`. Does nothing if `state` is stale.
+    /// `version_at_request` is the version that this replica had when it requested the state.
     pub(super) fn install_state(
         &mut self,
         version_at_request: Version,
@@ -88,7 +88,8 @@ impl Replica {
             self.version.commands >= version.commands
         } else {
             // Epochs are random, so they cannot be compared. But if this replica has entered a new epoch since its
-            // request, as primary or as backup, the received state lacks the sales of that epoch.
+            // request, as primary or as backup, treat the received state as stale, because it lacks the commands of
+            // that epoch.
             self.version.epoch != version_at_request.epoch
         };
         if is_stale {
