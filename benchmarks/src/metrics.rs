@@ -16,14 +16,14 @@ pub enum Target {
 /// Prints rows as they are measured, and counts missed targets.
 #[derive(Default)]
 pub struct Table {
-    has_header: bool,
+    is_header_printed: bool,
     missed_count: usize,
 }
 
 impl Table {
     /// Adds a row with the median, minimum and maximum of the samples, and the target.
     pub fn add_row(&mut self, label: &str, unit: &str, samples: &[f64], target: Target) {
-        if !std::mem::replace(&mut self.has_header, true) {
+        if !std::mem::replace(&mut self.is_header_printed, true) {
             println!(
                 "{:<58} {:>12} {:>12} {:>12}  {:<11} target",
                 "", "median", "min", "max", "unit"

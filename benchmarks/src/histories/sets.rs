@@ -12,7 +12,7 @@ pub struct CorrectSet {
     request_count: usize,
     operations_per_read: usize,
     elements: Vec<Value>,
-    has_final_read: bool,
+    is_final_read_sent: bool,
 }
 
 impl CorrectSet {
@@ -24,7 +24,7 @@ impl CorrectSet {
             request_count: 0,
             operations_per_read: operations.div_ceil(5),
             elements: Vec::new(),
-            has_final_read: false,
+            is_final_read_sent: false,
         }
     }
 }
@@ -48,8 +48,8 @@ impl Service for CorrectSet {
     }
 
     fn final_request(&mut self) -> Option<Request> {
-        let has_final_read = std::mem::replace(&mut self.has_final_read, true);
-        (!has_final_read).then(|| Request::new("read", Value::Nil))
+        let is_final_read_sent = std::mem::replace(&mut self.is_final_read_sent, true);
+        (!is_final_read_sent).then(|| Request::new("read", Value::Nil))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Checks that `eddy test NAME --swarm` finds the known bugs in flawed programs, and accepts correct programs.
+//! Checks that `eddy test NAME --swarm` finds the flaws in flawed programs, and accepts correct programs.
 //!
 //! A *swarm* is a search over many short runs, each with a cluster and faults that are generated from a seed. A *flaw*
 //! is a known mistake in a program. *Shrinking* a failed run reduces it to a smaller run that still fails.
@@ -57,7 +57,7 @@ const SOLUTIONS: [(&str, &str); 13] = [
 ];
 
 /// A flaw that a swarm found, with the seed of the failed run.
-struct Bug<'a> {
+struct FoundFlaw<'a> {
     node: &'a ProgramUnderTest,
     seed: u64,
     /// The time that the search took.
@@ -77,8 +77,8 @@ pub fn measure(table: &mut Table, names: &[String], seed_count: u64) -> Result<(
 
     let raft_nodes = RAFT_FLAWS.into_iter().filter(|flaw| is_selected(flaw));
     let raft_nodes: Vec<ProgramUnderTest> = raft_nodes.map(python_raft).collect::<Result<_>>()?;
-    let bugs = find_flaws(table, "Raft flaws", &raft_nodes)?;
-    shrink_raft_failures(table, &bugs)?;
+    let found_flaws = find_flaws(table, "Raft flaws", &raft_nodes)?;
+    shrink_raft_failures(table, &found_flaws)?;
 
     if is_selected(STALE_READ_COMMIT) {
         find_stale_read(table)?;
@@ -154,13 +154,13 @@ fn find_flaws<'a>(
     table: &mut Table,
     label: &str,
     flawed_nodes: &'a [ProgramUnderTest],
-) -> Result<Vec<Bug<'a>>> {
-    let mut bugs = Vec::new();
+) -> Result<Vec<FoundFlaw<'a>>> {
+    let mut found_flaws = Vec::new();
     for node in flawed_nodes {
         let search = node.search()?;
         let summary = format!("{}: {}", node.name, search.summary());
         table.add_row(&summary, "s", &[search.seconds], Target::None);
-        bugs.extend(search.bug_seed().map(|seed| Bug {
+        found_flaws.extend(search.bug_seed().map(|seed| FoundFlaw {
             node,
             seed,
             seconds: search.seconds,
@@ -171,26 +171,26 @@ fn find_flaws<'a>(
         table.add_row(
             &format!("{label} found"),
             "bugs",
-            &[bugs.len() as f64],
+            &[found_flaws.len() as f64],
             target,
         );
     }
-    Ok(bugs)
+    Ok(found_flaws)
 }
 
 /// Adds a row for each shrunk failure. The targets apply to every failure, so they are compared with the longest time
 /// and the largest result.
-fn shrink_raft_failures(table: &mut Table, bugs: &[Bug<'_>]) -> Result<()> {
-    if bugs.is_empty() {
+fn shrink_raft_failures(table: &mut Table, found_flaws: &[FoundFlaw<'_>]) -> Result<()> {
+    if found_flaws.is_empty() {
         return Ok(());
     }
     let (mut max_seconds, mut max_operations) = (0.0_f64, 0);
-    for bug in bugs {
+    for flaw in found_flaws {
         let ShrinkResult {
             seconds,
             operations,
-        } = bug.node.shrink(bug.seed)?;
-        let label = format!("{}: shrunk to {operations} operations", bug.node.name);
+        } = flaw.node.shrink(flaw.seed)?;
+        let label = format!("{}: shrunk to {operations} operations", flaw.node.name);
         table.add_row(&label, "s", &[seconds], Target::None);
         max_seconds = max_seconds.max(seconds);
         max_operations = max_operations.max(operations);
@@ -222,9 +222,9 @@ fn find_stale_read(table: &mut Table) -> Result<()> {
         program,
         arguments: Vec::new(),
     };
-    if let [bug] = &find_flaws(table, "old stale read", &[node])?[..] {
+    if let [flaw] = &find_flaws(table, "old stale read", &[node])?[..] {
         let label = "time to find the old stale read";
-        table.add_row(label, "s", &[bug.seconds], Target::AtMost(30.0));
+        table.add_row(label, "s", &[flaw.seconds], Target::AtMost(30.0));
     }
     Ok(())
 }

@@ -86,11 +86,11 @@ fn main() -> io::Result<()> {
         arguments.policies = Kind::ALL.to_vec();
     }
     let mut out = stdout();
-    let loads = UTILIZATIONS.map(|utilization| format!(" {:.0} % |", utilization * 100.0));
+    let load_headings = UTILIZATIONS.map(|utilization| format!(" {:.0} % |", utilization * 100.0));
     writeln!(
         out,
         "| | policy |{} unanswered | invalid runs |",
-        loads.concat()
+        load_headings.concat()
     )?;
     writeln!(out, "|---|---|---|---|---|---|---|")?;
     let names = &arguments.scenarios;

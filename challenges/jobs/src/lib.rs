@@ -17,7 +17,7 @@ use glomers::prelude::*;
 
 use self::hardened::balancer::Balancer;
 use self::hardened::message::{Answer, Capacity, JobId, Outcome, Report, Run, StatusQuery};
-use self::hardened::{chase, delivery};
+use self::hardened::{delivery, polling};
 use self::steps::Kind;
 
 pub use hardened::message;
@@ -109,7 +109,7 @@ impl Node for Jobs {
             }
             Request::Job { job, units } => {
                 let completion = balancer.submit(&job, units);
-                chase::probe_peers(balancer);
+                polling::probe_peers(balancer);
                 let worker = completion.await;
                 let worker =
                     worker.map_err(|_| Error::crash("the job was handed over to another node"))?;

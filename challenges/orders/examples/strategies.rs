@@ -54,7 +54,7 @@ const SCENARIOS: [Scenario; 5] = [
         spares: 2,
         faults: || {
             // The nodes stay dead until the load ends. They restart then only because the final reads query every node.
-            let kill = |node, at| Kill::of(Target::Node(node)).between(at, DURATION);
+            let kill = |node, time| Kill::of(Target::Node(node)).between(time, DURATION);
             vec![kill(0, secs(3)), kill(1, secs(10))]
         },
     },

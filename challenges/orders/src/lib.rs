@@ -34,7 +34,7 @@ use crate::hardened::placement::Placement;
 use crate::hardened::registration::Registration;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{PaymentStatus, ShardId};
-use crate::hardened::{asks, consensus, registration, statistics};
+use crate::hardened::{batching, consensus, registration, statistics};
 use crate::steps::bully::HighestId;
 use crate::steps::one_node::OneNode;
 use crate::steps::primary::{self, PrimaryBackup};
@@ -82,7 +82,10 @@ impl Default for Options {
 /// A request from a client, or a message from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the workload's protocol documents these fields")]
+#[allow(
+    missing_docs,
+    reason = "the workload's protocol documents these fields"
+)]
 pub enum Request {
     /// Adds stock.
     Restock {
@@ -104,7 +107,7 @@ pub enum Request {
     /// Reads the sales statistics of a product.
     Statistics { product: String },
     /// A batch of requests to shard leaders and replies from shard leaders.
-    Shards(asks::ShardsMessage),
+    Shards(batching::ShardsMessage),
     /// Sales statistics for products that the receiver does not replicate.
     Sales(statistics::SalesMessage),
     /// The nodes that have joined.
@@ -120,7 +123,10 @@ pub enum Request {
 /// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the workload's protocol documents these fields")]
+#[allow(
+    missing_docs,
+    reason = "the workload's protocol documents these fields"
+)]
 pub enum Reply {
     /// The stock was added.
     RestockOk {},

@@ -10,7 +10,10 @@ pub mod hardened;
 pub mod steps;
 
 mod compat;
-#[allow(dead_code, reason = "its `main` is used only when the file is built as a standalone program")]
+#[allow(
+    dead_code,
+    reason = "its `main` is used only when the file is built as a standalone program"
+)]
 mod simple;
 mod strategy;
 

@@ -5,10 +5,9 @@
 //! register keeps the value with the greatest one. Replicas therefore converge, in whatever order
 //! the writes reach them.
 //!
-//! Once per round, a node collects its latest write to each register in a batch. It sends the batch
-//! to the other nodes, which apply all of it in one step. Nobody sees half of a transaction, or a
-//! value that its transaction went on to overwrite. That is *read atomic* isolation, which implies
-//! read committed.
+//! Once per round, a node sends its peers a batch with its latest write to each register. They apply
+//! the whole batch in one step. Nobody sees half of a transaction, or a value that its transaction
+//! went on to overwrite. That is *read atomic* isolation, which implies read committed.
 //!
 //! This survives partitions and lost, duplicated or reordered messages. It does not survive a crash:
 //! a restarted node is empty, and nobody sends it the earlier writes again. Like every totally
@@ -18,9 +17,8 @@ use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// The time between batches. At 100 ms, a cluster of two nodes sends 40 messages per second under
-/// any load. A shorter round makes reads fresher, but leaves more batches to retry during a
-/// partition.
+/// The time between batches. At 100 ms, two nodes exchange 40 messages per second under any load.
+/// A shorter round makes reads fresher, but leaves more batches to retry during a partition.
 const ROUND: Duration = Duration::from_millis(100);
 
 /// The name of a register.
@@ -126,9 +124,8 @@ impl Registers {
         }
     }
 
-    /// Returns a timestamp that is greater than all that this node has seen, which is enough for
-    /// isolation. The timestamp also follows the wall clock, so that the later of two writes wins
-    /// even if their nodes cannot communicate.
+    /// Returns a timestamp greater than all that this node has seen, which is enough for isolation.
+    /// It also follows the wall clock, so that the later write wins even across a partition.
     fn next_timestamp(&self, cx: &Context) -> Timestamp {
         let wall_clock = cx.wall_clock().as_micros() as u64;
         let time = wall_clock.max(self.clock.get() + 1);

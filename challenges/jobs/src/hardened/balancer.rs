@@ -11,7 +11,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep_until};
 
 use crate::PeerRequest;
-use crate::hardened::entry::{Intake, WorkerIndex};
+use crate::hardened::intake::{Intake, WorkerIndex};
 use crate::hardened::message::{Answer, Attempt, Capacity, JobId, Mode, Outcome, Report, Run};
 use crate::hardened::peer::{DecayingCount, Peer};
 use crate::hardened::worker::Worker;
@@ -24,7 +24,7 @@ const MAX_PASS_INTERVAL: Duration = Duration::from_millis(10);
 pub(crate) struct Assignment {
     pub job: Job,
     /// The node that gets the job, which may be this node.
-    pub to: usize,
+    pub node: usize,
     pub mode: Mode,
 }
 
@@ -137,8 +137,8 @@ impl Balancer {
     }
 
     /// Builds a reply to another node.
-    pub fn build_answer(&self, to: usize, outcome: Outcome) -> Answer {
-        let report = self.load_report_for(to);
+    pub fn build_answer(&self, requester: usize, outcome: Outcome) -> Answer {
+        let report = self.load_report_for(requester);
         Answer { outcome, report }
     }
 
@@ -213,22 +213,22 @@ impl Balancer {
                 dispatcher,
             };
             match policy.place(&job, &situation, &mut self.cx.rng()) {
-                Choice::Run(to) => {
-                    update_worker(&mut workers, to, |worker| worker.assign(now, job.units));
+                Choice::Run(node) => {
+                    update_worker(&mut workers, node, |worker| worker.assign(now, job.units));
                     workers.retain(|worker| self.is_usable(worker));
                     let mode = policy.mode();
-                    assignments.push(Assignment { job, to, mode });
+                    assignments.push(Assignment { job, node, mode });
                 }
-                Choice::Later(to) => {
-                    update_worker(&mut workers, to, |worker| {
+                Choice::Later(node) => {
+                    update_worker(&mut workers, node, |worker| {
                         worker.reserve_slot(now, job.units)
                     });
                     still_waiting.push(job);
                 }
                 Choice::Wait => still_waiting.push(job),
-                Choice::Pass(to) => {
+                Choice::Pass(node) => {
                     let mode = Mode::Anywhere;
-                    assignments.push(Assignment { job, to, mode });
+                    assignments.push(Assignment { job, node, mode });
                 }
             }
         }

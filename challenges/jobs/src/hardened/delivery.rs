@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 use crate::PeerRequest;
 use crate::hardened::balancer::{Assignment, Balancer};
-use crate::hardened::chase::{AttemptResult, OVERDUE_AFTER, poll_job_status};
 use crate::hardened::message::{Answer, Attempt, Mode, Outcome, Run, StatusQuery};
+use crate::hardened::polling::{AttemptResult, OVERDUE_AFTER, poll_job_status};
 use crate::hardened::worker::{JobStatus, Refusal};
 use crate::steps::Job;
 
@@ -42,29 +42,33 @@ pub async fn run(balancer: &Rc<Balancer>) {
 
 /// Sends a job to its assigned node.
 fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
-    let Assignment { job, to, mode } = assignment;
+    let Assignment {
+        job,
+        node: target,
+        mode,
+    } = assignment;
     let Some(attempt) = balancer.intake.borrow().attempt(&job.id) else {
         return;
     };
-    if to == balancer.own_index {
+    if target == balancer.own_index {
         run_locally(balancer, job, attempt);
         return;
     }
     let now = Instant::now();
     let expected_wait = match mode {
         Mode::Anywhere => FORWARDED_QUERY_INTERVAL,
-        _ => expected_reply_time(balancer, &job, to, now),
+        _ => expected_reply_time(balancer, &job, target, now),
     };
-    let number = balancer.peers.borrow_mut()[to].record_sent_job(job.units, mode, now);
+    let number = balancer.peers.borrow_mut()[target].record_sent_job(job.units, mode, now);
     let run = Run {
         job: job.id.clone(),
         units: job.units,
         attempt,
         mode,
         number,
-        report: balancer.load_report_for(to),
+        report: balancer.load_report_for(target),
     };
-    let node = &balancer.cx.nodes()[to];
+    let node = &balancer.cx.nodes()[target];
     let call = balancer
         .cx
         .call_within::<Answer>(CALL_TIMEOUT, node, &PeerRequest::Run(run));
@@ -77,11 +81,11 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
         let query_at = now + expected_wait + OVERDUE_AFTER;
         let attempt_result = tokio::select! {
             biased;
-            answer = call => this.handle_run_reply(to, answer, now, mode),
-            result = poll_job_status(&this, &job.id, queried_attempt, to, query_at) => result,
+            answer = call => this.handle_run_reply(target, answer, now, mode),
+            result = poll_job_status(&this, &job.id, queried_attempt, target, query_at) => result,
         };
-        this.peers.borrow_mut()[to].remove_outstanding(number);
-        this.apply_attempt_result(job, attempt, to, mode, attempt_result)
+        this.peers.borrow_mut()[target].remove_outstanding(number);
+        this.apply_attempt_result(job, attempt, target, mode, attempt_result)
             .await;
         this.request_pass();
     });
@@ -98,9 +102,9 @@ fn last_attempt_in_round(attempt: Attempt) -> Attempt {
 }
 
 /// Returns how long the worker is expected to take to reply.
-fn expected_reply_time(balancer: &Balancer, job: &Job, to: usize, now: Instant) -> Duration {
+fn expected_reply_time(balancer: &Balancer, job: &Job, target: usize, now: Instant) -> Duration {
     let workers = balancer.candidates(now);
-    let worker = workers.iter().find(|worker| worker.position == to);
+    let worker = workers.iter().find(|worker| worker.position == target);
     worker.map_or(Duration::ZERO, |worker| {
         worker.earliest_start(now) - now + worker.service_time(job.units) + worker.one_way
     })
@@ -170,13 +174,13 @@ impl Balancer {
         attempt_result.unwrap_or(AttemptResult::Absent)
     }
 
-    /// Acts on the result of an attempt at node `from`: completes the job, puts it back in the queue, or drops it if
+    /// Acts on the result of an attempt at node `target`: completes the job, puts it back in the queue, or drops it if
     /// the node that forwarded it has taken it back.
     async fn apply_attempt_result(
         self: &Rc<Self>,
         job: Job,
         attempt: Attempt,
-        from: usize,
+        target: usize,
         mode: Mode,
         attempt_result: AttemptResult,
     ) {
@@ -185,7 +189,7 @@ impl Balancer {
             AttemptResult::Withdrawn if job.is_passed => {
                 drop(self.intake.borrow_mut().remove_job(&job.id));
             }
-            _ if mode == Mode::Anywhere => match self.locate_job(&job, attempt, from).await {
+            _ if mode == Mode::Anywhere => match self.locate_job(&job, attempt, target).await {
                 Some(worker) => self.intake.borrow_mut().complete_job(&job.id, worker),
                 None => self.intake.borrow_mut().requeue(job),
             },

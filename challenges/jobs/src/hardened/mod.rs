@@ -2,11 +2,11 @@
 //! regardless of the policy that assigns jobs to workers.
 
 pub(crate) mod balancer;
-pub(crate) mod chase;
 pub(crate) mod delivery;
-pub(crate) mod entry;
 pub(crate) mod expiring;
 pub(crate) mod health;
+pub(crate) mod intake;
 pub mod message;
 pub(crate) mod peer;
+pub(crate) mod polling;
 pub(crate) mod worker;

@@ -1,7 +1,7 @@
 //! The solution: a shop on sharded Raft groups. The crate's documentation introduces these modules.
 
 pub mod archive;
-pub(crate) mod asks;
+pub(crate) mod batching;
 pub(crate) mod consensus;
 pub(crate) mod leaders;
 pub(crate) mod node;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use glomers::prelude::*;
 use tokio::time::Instant;
 
-use crate::hardened::asks::PendingRequests;
+use crate::hardened::batching::PendingRequests;
 use crate::hardened::leaders::{ShardReply, ShardRequest};
 use crate::hardened::orders::Recovery;
 use crate::hardened::replicas::Replicas;

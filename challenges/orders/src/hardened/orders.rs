@@ -46,7 +46,7 @@ pub(crate) struct Recovery {
 struct Settlement {
     accepted: bool,
     /// True if the home shard has recorded the decision.
-    is_decided: bool,
+    is_recorded: bool,
 }
 
 impl<R: Replicas> ShopNode<R> {
@@ -64,7 +64,7 @@ impl<R: Replicas> ShopNode<R> {
     ) -> Result<bool> {
         let settlement = self.reserve_and_settle(cx, form, deadline).await?;
         let accepted = settlement.accepted;
-        if !settlement.is_decided {
+        if !settlement.is_recorded {
             let (node, form) = (self.clone(), Rc::clone(form));
             cx.spawn_with(async move |cx| {
                 // If this fails, the home shard recovers the order.
@@ -111,7 +111,7 @@ impl<R: Replicas> ShopNode<R> {
         if let Some(accepted) = outputs.iter().find_map(decision) {
             return Ok(Settlement {
                 accepted,
-                is_decided: true,
+                is_recorded: true,
             });
         }
         let accepted = outputs.iter().all(|vote| *vote == Output::Reserved(true));
@@ -122,7 +122,7 @@ impl<R: Replicas> ShopNode<R> {
         }
         Ok(Settlement {
             accepted,
-            is_decided: false,
+            is_recorded: false,
         })
     }
 
@@ -141,7 +141,7 @@ impl<R: Replicas> ShopNode<R> {
         } else {
             settle_commands(form, accepted)
         };
-        if !settlement.is_decided {
+        if !settlement.is_recorded {
             let order = form.order.clone();
             commands.push((form.home, Command::Decide { order, accepted }));
         }

@@ -34,8 +34,8 @@ fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
         ..Options::default()
     };
     let mut simulation = cluster_with_size(NODES, seed, Strategy::Sharded, options);
-    for (node, at) in KILLS {
-        let kill = Kill::of(Target::Node(node)).between(at, LOAD_END);
+    for (node, kill_time) in KILLS {
+        let kill = Kill::of(Target::Node(node)).between(kill_time, LOAD_END);
         simulation = simulation.nemesis(kill);
     }
     simulation.run(load().time_limit(LOAD_END).fault_free_tail(secs(0)))

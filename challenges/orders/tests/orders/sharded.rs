@@ -17,7 +17,7 @@ fn run(seed: eddy_bench::seed::Seed, faults: impl Fault + 'static) -> Run {
 }
 
 #[test]
-fn fault_free_cluster_serves_every_request() {
+fn fault_free_cluster_serves_nearly_all_requests() {
     for_seeds(2, |seed| {
         let run = cluster(seed, Strategy::Sharded, Options::default()).run(load());
         run.assert_valid();

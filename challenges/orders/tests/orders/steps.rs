@@ -44,7 +44,7 @@ fn assert_contains(anomalies: &BTreeSet<String>, kinds: &[&str]) {
 }
 
 #[test]
-fn fault_free_cluster_serves_every_request() {
+fn early_steps_are_valid_without_faults() {
     for strategy in [
         Strategy::OneNode,
         Strategy::Bully,

@@ -107,7 +107,7 @@ impl Registers {
             writes,
         };
         let timestamp = Timestamp {
-            at: write_set.at,
+            time: write_set.at,
             origin: self.dissemination.origin(),
         };
         store.apply(timestamp, &write_set.writes);
@@ -117,10 +117,10 @@ impl Registers {
     /// Applies the write sets of other nodes.
     fn apply_gossip(&self, sender: &str, gossip: Gossip<WriteSet>) {
         let mut store = self.store.borrow_mut();
-        for (origin, WriteSet { at, writes }) in self.dissemination.handle(sender, gossip) {
+        for (origin, WriteSet { at: time, writes }) in self.dissemination.handle(sender, gossip) {
             // Any transaction that can read these writes must get a later timestamp.
-            self.clock.observe(at);
-            store.apply(Timestamp { at, origin }, &writes);
+            self.clock.observe(time);
+            store.apply(Timestamp { time, origin }, &writes);
         }
     }
 }

@@ -78,9 +78,9 @@ mod tests {
         store.apply(timestamp, &writes.collect::<Vec<_>>());
     }
 
-    fn timestamp(at: u64, node: usize, incarnation: u32) -> Timestamp {
+    fn timestamp(time: u64, node: usize, incarnation: u32) -> Timestamp {
         Timestamp {
-            at,
+            time,
             origin: Origin { node, incarnation },
         }
     }

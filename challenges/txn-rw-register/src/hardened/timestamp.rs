@@ -10,7 +10,7 @@ use glomers::Context;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp {
     /// A reading of the node's [`Clock`]. Between two restarts, a node never uses the same reading twice.
-    pub(crate) at: u64,
+    pub(crate) time: u64,
     /// The node that executed the transaction, and its incarnation (which changes on restart). This field breaks ties
     /// between equal clock readings.
     pub(crate) origin: Origin,
@@ -20,7 +20,7 @@ impl Default for Timestamp {
     /// Returns a timestamp that is earlier than all others.
     fn default() -> Self {
         Self {
-            at: 0,
+            time: 0,
             origin: Origin {
                 node: 0,
                 incarnation: 0,
@@ -31,13 +31,13 @@ impl Default for Timestamp {
 
 impl Timestamp {
     /// Returns the timestamp of a node's transaction, assuming that nodes never restart.
-    pub(crate) fn for_node(at: u64, node: &str, cx: &Context) -> Self {
+    pub(crate) fn for_node(time: u64, node: &str, cx: &Context) -> Self {
         let node = cx.nodes().iter().position(|id| **id == *node);
         let origin = Origin {
             node: node.unwrap_or(usize::MAX),
             incarnation: 0,
         };
-        Self { at, origin }
+        Self { time, origin }
     }
 }
 
@@ -65,8 +65,8 @@ impl Clock {
     }
 
     /// Records the time of another node's transaction.
-    pub(crate) fn observe(&self, at: u64) {
-        self.last.set(at.max(self.last.get()));
+    pub(crate) fn observe(&self, time: u64) {
+        self.last.set(time.max(self.last.get()));
     }
 }
 

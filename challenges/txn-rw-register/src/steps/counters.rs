@@ -39,16 +39,16 @@ pub(super) fn commit_at(
 ) {
     let write_set = write_set(writes);
     if !write_set.is_empty() {
-        let at = next_time();
-        store.apply(Timestamp::for_node(at, cx.id(), cx), &write_set);
-        deliver_to_all(Some(at), &write_set, cx);
+        let time = next_time();
+        store.apply(Timestamp::for_node(time, cx.id(), cx), &write_set);
+        deliver_to_all(Some(time), &write_set, cx);
     }
 }
 
 /// Applies another node's write set. Also advances the clock, so that any transaction that reads these writes gets a
 /// later timestamp.
 pub(super) fn apply_remote(clock: &Clock, message: &Install, store: &mut Store, cx: &Context) {
-    let at = message.at.unwrap_or_default();
-    clock.observe(at);
-    store.apply(Timestamp::for_node(at, cx.sender(), cx), &message.writes);
+    let time = message.at.unwrap_or_default();
+    clock.observe(time);
+    store.apply(Timestamp::for_node(time, cx.sender(), cx), &message.writes);
 }

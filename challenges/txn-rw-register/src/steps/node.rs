@@ -35,7 +35,10 @@ pub struct Install {
 /// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the workload's protocol documents these fields")]
+#[allow(
+    missing_docs,
+    reason = "the workload's protocol documents these fields"
+)]
 pub enum Request {
     Txn { txn: Vec<MicroOp> },
     Install(Install),
@@ -44,7 +47,10 @@ pub enum Request {
 /// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the workload's protocol documents these fields")]
+#[allow(
+    missing_docs,
+    reason = "the workload's protocol documents these fields"
+)]
 pub enum Reply {
     TxnOk { txn: Vec<MicroOp> },
     InstallOk,

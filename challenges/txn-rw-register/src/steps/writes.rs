@@ -23,9 +23,13 @@ impl Step for Writes {
 
 /// Sends these writes to each peer in one message, and retries until that peer acknowledges the message. `commit_time`
 /// is the transaction's logical time, or `None` in a step that has no clock.
-pub(super) fn deliver_to_all(at: Option<u64>, writes: &[Write], cx: &Context) {
+pub(super) fn deliver_to_all(commit_time: Option<u64>, writes: &[Write], cx: &Context) {
     for node in cx.peers() {
         let writes = writes.to_vec();
-        cx.deliver(node, Install { at, writes });
+        let message = Install {
+            at: commit_time,
+            writes,
+        };
+        cx.deliver(node, message);
     }
 }

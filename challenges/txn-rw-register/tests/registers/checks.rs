@@ -129,7 +129,8 @@ pub fn find_lost_writes(
             let Some(writer) = writer.map(|writer| &transactions.all[writer]) else {
                 continue;
             };
-            let is_earlier = |at: Duration| at + tolerance < later_txn.invoked_at;
+            let is_earlier =
+                |completed_at: Duration| completed_at + tolerance < later_txn.invoked_at;
             if writer.completed_at.is_some_and(is_earlier) {
                 anomalies.push(format!("register {key}: {writer:?} won over {later_txn:?}"));
             }

@@ -61,7 +61,7 @@ fn assert_totally_available(run: &Run) {
 }
 
 /// Asserts isolation but not availability, because a paused or killed node cannot reply to transactions.
-fn assert_safe(run: &Run) {
+fn assert_isolated(run: &Run) {
     assert_read_atomic(run);
 }
 
@@ -126,16 +126,16 @@ fn duplicated_and_reordered_messages_are_tolerated() {
 #[test]
 fn pauses_do_not_affect_isolation() {
     let schedules = || vec![Pause::one().every(secs(2))];
-    run_with_faults(schedules, |run| run.pauses() > 2, assert_safe);
+    run_with_faults(schedules, |run| run.pauses() > 2, assert_isolated);
 }
 
 /// A killed node loses the transactions that it has not replicated yet. No other node has seen any of their writes, so
 /// no partial transaction remains. The final reads of all nodes must agree, which shows that the restarted nodes have
 /// caught up.
 #[test]
-fn restarted_node_receives_the_full_state() {
+fn nodes_converge_after_kills() {
     let schedules = || vec![Kill::one().every(secs(2))];
-    run_with_faults(schedules, |run| run.kills() > 2, assert_safe);
+    run_with_faults(schedules, |run| run.kills() > 2, assert_isolated);
 }
 
 /// All nodes agree on the order of transactions even if their clocks differ. The write that is later in real time may
@@ -176,5 +176,5 @@ fn combined_faults_do_not_affect_isolation() {
         let network_fault_counts = [net.dropped, net.lost, net.duplicated, net.delayed];
         network_fault_counts.iter().all(|count| *count > 0) && run.kills() > 0 && run.pauses() > 0
     };
-    run_with_faults(schedules, faults_occurred, assert_safe);
+    run_with_faults(schedules, faults_occurred, assert_isolated);
 }

@@ -14,12 +14,12 @@ use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cy
 use crate::transaction::{Transactions, read_all_txn};
 
 /// The number of registers that the final reads cover. It exceeds the number of registers that any test run writes.
-const KEY_COUNT: i64 = 2500;
+const FINAL_READ_KEY_COUNT: i64 = 2500;
 
 /// Returns the challenge's load, to be checked against the consistency model `model`. At the end, every client reads
 /// all registers (the *final reads*).
 pub fn txn_load(model: &str) -> Load {
-    let reads = Invocation::new("txn", read_all_txn(KEY_COUNT));
+    let reads = Invocation::new("txn", read_all_txn(FINAL_READ_KEY_COUNT));
     Load::of(workload::TxnRwRegister)
         .consistency_model(model)
         .final_operation(reads.with("final?", true))

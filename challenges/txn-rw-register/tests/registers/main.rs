@@ -1,12 +1,13 @@
 //! Tests the transactional registers. Module [`official`] runs the challenges with their official options. Module
 //! [`faults`] injects every kind of fault, and module [`swarm`] injects random combinations of faults. Modules
-//! [`checks`] and [`unseen`] cover anomalies that the workload's checker cannot detect, and module [`steps`] applies
+//! [`checks`] and [`detection`] cover anomalies that the workload's checker cannot detect, and module [`steps`] applies
 //! those checks to the steps of the lesson.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
 mod checks;
+mod detection;
 mod every_order;
 mod faults;
 mod load;
@@ -20,4 +21,3 @@ mod simple;
 mod steps;
 mod swarm;
 mod transaction;
-mod unseen;

@@ -284,7 +284,10 @@ impl Group {
     }
 
     /// Returns the heartbeats and heartbeat replies that may be sent while a disk write is in progress.
-    pub(super) fn prompt_messages(&mut self, now: Duration) -> Vec<Outbound<Packet<Command>>> {
+    pub(super) fn take_messages_during_write(
+        &mut self,
+        now: Duration,
+    ) -> Vec<Outbound<Packet<Command>>> {
         if self.is_asleep {
             return Vec::new();
         }

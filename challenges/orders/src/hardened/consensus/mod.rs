@@ -189,8 +189,8 @@ impl Groups {
     /// Updates the list of joined nodes, which is sorted by join time. The list only grows, so a list that is not
     /// longer than the current one is ignored.
     pub(crate) fn update_joined(&self, joined: Vec<NodeId>) {
-        let is_outdated = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
-        if !self.joined.borrow().as_ref().is_none_or(is_outdated) {
+        let is_shorter = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
+        if !self.joined.borrow().as_ref().is_none_or(is_shorter) {
             return;
         }
         let (now, mut groups) = (self.start.elapsed(), self.groups.borrow_mut());
@@ -295,7 +295,7 @@ impl Groups {
             let now = self.start.elapsed();
             let mut messages = Messages::new();
             for (shard, group) in &mut *self.groups.borrow_mut() {
-                add_packets(&mut messages, *shard, group.prompt_messages(now));
+                add_packets(&mut messages, *shard, group.take_messages_during_write(now));
             }
             send_messages(cx, &messages);
         }

@@ -103,7 +103,8 @@ pub(crate) trait Step: 'static {
 
 /// A command that the primary has executed but not yet replicated.
 pub(crate) struct ExecutedCommand {
-    command: Message,
+    /// The `Execute` message that replicates the command.
+    message: Message,
     shard: ShardId,
     pub output: Output,
     /// The channel that delivers the output to the client.
@@ -253,14 +254,14 @@ impl PrimaryBackup {
     /// Sends a command to the backups without waiting for acknowledgements.
     pub(crate) fn send_to_backups(&self, cx: &Context, executed: &ExecutedCommand) {
         for node in self.other_members(cx, executed.shard) {
-            cx.send(node, &OutgoingMessage::Primary(executed.command.clone()));
+            cx.send(node, &OutgoingMessage::Primary(executed.message.clone()));
         }
     }
 
     /// Sends a command to the other live replicas, and waits until they have executed it. A replica that does not
     /// reply in time is suspected of having crashed.
     pub(crate) async fn replicate(&self, cx: &Context, executed: &ExecutedCommand) {
-        let request = OutgoingMessage::Primary(executed.command.clone());
+        let request = OutgoingMessage::Primary(executed.message.clone());
         let live_backups = self.other_members(cx, executed.shard);
         let live_backups = live_backups.filter(|node| self.is_live(node));
         let calls =
@@ -302,7 +303,7 @@ impl Replicas for PrimaryBackup {
         };
         let (reply_sender, outcome) = oneshot::channel();
         let executed = ExecutedCommand {
-            command: Message::Execute {
+            message: Message::Execute {
                 shard,
                 version,
                 command,

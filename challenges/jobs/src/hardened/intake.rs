@@ -15,7 +15,7 @@ struct OpenJob {
     /// The current attempt to run the job. Each retry is a new attempt.
     attempt: Attempt,
     /// Whether another node forwarded the job.
-    is_passed: bool,
+    is_forwarded: bool,
     /// Channels that are notified of the worker that ran the job. They are dropped if another node takes over the
     /// job.
     waiters: Vec<oneshot::Sender<WorkerIndex>>,
@@ -58,10 +58,10 @@ impl Intake {
             }
             None => {
                 let waiters = vec![waiter];
-                let is_passed = forwarded_attempt.is_some();
+                let is_forwarded = forwarded_attempt.is_some();
                 let open_job = OpenJob {
                     attempt,
-                    is_passed,
+                    is_forwarded,
                     waiters,
                 };
                 self.open_jobs.insert(id.clone(), open_job);
@@ -69,7 +69,7 @@ impl Intake {
                     id: id.clone(),
                     units,
                     arrived_at: Instant::now(),
-                    is_passed,
+                    is_passed: is_forwarded,
                 });
             }
         }
@@ -85,7 +85,7 @@ impl Intake {
     pub fn has_forwarded_job(&self, id: &JobId) -> bool {
         self.open_jobs
             .get(id)
-            .is_some_and(|open_job| open_job.is_passed)
+            .is_some_and(|open_job| open_job.is_forwarded)
     }
 
     /// Drops a forwarded job at its sender's request, unless the job is already assigned to a worker.
