@@ -17,7 +17,7 @@ use cluster::{
 /// time, which covers all failovers of all runs.
 const SEEDS: u64 = 20;
 
-/// The fault scenarios. On average, a fault hits the leader every 3 s and lasts 3 s.
+/// The fault scenarios. Periods with and without the fault alternate, and each period lasts 3 s on average.
 const SCENARIOS: [(&str, Option<LeaderFault>); 4] = [
     ("quiet", None),
     ("leader killed", Some(LeaderFault::Kill)),
@@ -35,9 +35,11 @@ const STRATEGIES: [(&str, Strategy); 4] = [
 /// The metrics in one row of the table.
 #[derive(Default)]
 struct Metrics {
+    /// The time during which two nodes claimed to lead.
     split_brain: Duration,
     leaderless: Duration,
     failovers: Vec<Duration>,
+    /// Messages per node per second.
     message_rate: f64,
 }
 

@@ -57,7 +57,7 @@ pub enum Reply {
 }
 
 /// A node that runs one of the election strategies.
-#[expect(clippy::large_enum_variant, reason = "a process has one of them")]
+#[expect(clippy::large_enum_variant, reason = "a process has only one node")]
 pub enum LeaderElection {
     /// The highest id wins.
     Bully(Bully),
@@ -137,7 +137,7 @@ impl Node for LeaderElection {
     }
 }
 
-/// Reports this node's role and its current leader, for display in Eddy's player and the browser book.
+/// Reports this node's role and its current leader, for visualizations of the run.
 fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: bool) {
     cx.show(|| {
         let role = match &leader {
@@ -155,9 +155,9 @@ fn positions(cx: &Context) -> BTreeMap<NodeId, usize> {
     cx.nodes().iter().cloned().zip(0..).collect()
 }
 
-/// Returns a term higher than any that the node has seen, for algorithms that do not persist terms. It is
-/// based on the wall clock in milliseconds, so a restarted node may reuse a term if its clock has jumped
-/// backward.
+/// Returns a term higher than any that the node has seen, for algorithms that do not persist terms. The term is at
+/// least the wall clock's time in milliseconds, so terms usually keep increasing across a restart. A restarted node may
+/// reuse a term if its clock has jumped backward.
 fn next_wall_clock_term(cx: &Context, highest_seen: Term) -> Term {
     let wall_clock = cx.wall_clock().as_millis() as Term;
     wall_clock.max(highest_seen + 1)

@@ -54,11 +54,11 @@ pub struct Server {
 
     /// On a candidate: the servers that have voted for it.
     votes: BTreeSet<NodeId>,
-    /// On a leader: the next entry to send to each follower. This is a guess.
+    /// On a leader: the next entry to send to each follower. It is optimistic, and can move back.
     next_index: BTreeMap<NodeId, Index>,
-    /// On a leader: the highest index that each follower has acknowledged. This is a fact.
+    /// On a leader: the highest index that each follower has acknowledged. It never moves back.
     match_index: BTreeMap<NodeId, Index>,
-    /// The clients that wait for a result, by the index of their entry. They outlast a term.
+    /// The clients that wait for a result, by their entry's index. They keep waiting across terms.
     clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
 }
 
@@ -173,12 +173,12 @@ impl Server {
         let match_index = if success {
             let last_new_index = rpc.prev_log_index + rpc.entries.len();
             self.append_after(rpc.prev_log_index, rpc.entries);
-            // Entries beyond the new ones may be left over from an earlier leader.
+            // Commit only up to the new entries. Later ones may come from an earlier leader.
             self.commit(rpc.leader_commit.min(last_new_index));
             last_new_index
         } else {
-            // The paper goes back by one entry. Going back to the committed entries, which every
-            // leader has, repairs any log in one round trip.
+            // In the paper, the leader retries from one entry earlier. Here it retries after the
+            // committed entries, which every leader has. That repairs any log in one round trip.
             self.commit_index.min(rpc.prev_log_index.saturating_sub(1))
         };
         let reply = AppendEntriesReply {
@@ -189,8 +189,8 @@ impl Server {
         cx.send(cx.sender(), &Request::AppendEntriesReply(reply));
     }
 
-    /// Stores a leader's entries. It truncates the log only at a conflict, because a delayed
-    /// request must not remove the entries that a later one has brought.
+    /// Stores a leader's entries. The log is truncated only at a conflict, because a delayed
+    /// request must not remove the entries that a later request has added.
     fn append_after(&mut self, prev_log_index: Index, entries: Vec<Entry>) {
         for (index, entry) in (prev_log_index + 1..).zip(entries) {
             if self.log.get(index).map(|own| own.term) != Some(entry.term) {
@@ -276,7 +276,7 @@ impl Server {
 
     // Rules for leaders
 
-    /// Assumes that every follower has the whole log, and announces itself with a heartbeat.
+    /// Takes over as leader, assumes that every follower has the whole log, and sends a heartbeat.
     fn become_leader(&mut self, cx: &Context) {
         self.role = Role::Leader;
         self.leader_id = Some(cx.id().into());
@@ -287,7 +287,7 @@ impl Server {
         self.replicate(cx);
     }
 
-    /// Appends a client's operation. The receiver gets its result once the entry is committed.
+    /// Appends a client's operation. Returns a channel that gets the result once it is committed.
     fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Reply>> {
         let term = self.current_term;
         self.log.push(Entry { term, operation });
@@ -462,8 +462,8 @@ impl Raft {
         }
     }
 
-    /// Takes a client's operation to the leader. It is never retried: after a timeout the leader
-    /// may have appended it, so the client must be told that the outcome is unknown.
+    /// Forwards a client's operation to the leader, or executes it here. It is never retried: after
+    /// a timeout the leader may have appended it, so the client must see an unknown outcome.
     async fn submit(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
         let leader_id = self.server.borrow().leader_id.clone();
         match leader_id {
@@ -476,13 +476,13 @@ impl Raft {
         }
     }
 
-    /// Puts an operation through the log, if this node is the leader.
+    /// Appends an operation to the log and waits for its result. Fails if this node does not lead.
     async fn execute(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
         if self.server.borrow().role != Role::Leader {
             return Err(Error::temporarily_unavailable("no leader is available"));
         }
         let result = self.server.borrow_mut().propose(operation, cx);
-        // Truncation drops the client, but another server may still have its entry and commit it.
+        // The channel closes if the entry is truncated. Another server may still commit the entry.
         let truncated = |_| Error::crash("the leader changed, and the outcome is unknown");
         result.await.map_err(truncated)?.map(Some)
     }

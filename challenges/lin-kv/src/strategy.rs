@@ -31,7 +31,7 @@ pub enum Strategy {
 
 impl Strategy {
     /// An alias for [`Simple`](Self::Simple).
-    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    #[allow(non_upper_case_globals, reason = "it is used like an enum variant")]
     pub const SmallRaft: Self = Self::Simple;
 
     /// Creates a node that uses this strategy. Only the `Raft` strategy opens the disk.

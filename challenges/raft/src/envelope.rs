@@ -1,4 +1,5 @@
-//! The wire format of a packet, which may carry an admission note.
+//! The wire format of a packet. A packet may carry a *note*, which is data of the admission protocol. That protocol
+//! decides when a server with an empty disk may vote.
 
 use serde::{Deserialize, Serialize};
 

@@ -96,8 +96,8 @@ fn canonicalize(text: &str, remaining_depth: usize) -> serde_json::Result<String
     }
 }
 
-/// Returns the canonical text of a number. Integers and numbers beyond the range of a float are unchanged. Any other
-/// number is converted to its shortest representation.
+/// Returns the canonical text of a number. Every integer is unchanged, except that `-0` becomes `0`. Any other number
+/// is converted to the shortest text of its nearest float, or is unchanged if it is too large for a float.
 fn canonicalize_number(text: &str) -> String {
     match text {
         "-0" => "0".to_owned(),

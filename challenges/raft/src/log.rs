@@ -9,7 +9,7 @@ pub struct Log<C> {
     last_included_term: Term,
     /// The element at position *i* has index `last_included_index + 1 + i`.
     entries: Vec<Entry<C>>,
-    /// The configurations in `entries`, by index in ascending order.
+    /// The configurations (sets of voters) in `entries`, each with its entry's index, in ascending order of index.
     configurations: Vec<(Index, Voters)>,
 }
 
@@ -62,7 +62,8 @@ impl<C: Clone> Log<C> {
         self.get(index).map(|entry| entry.term)
     }
 
-    /// Returns the last configuration at or before `index`, and the index of its entry. Ignores the snapshot.
+    /// Returns the last configuration at or before `index`, and the index of its entry. Searches only the entries after
+    /// the snapshot, and returns `None` if none of them matches.
     pub fn configuration_at(&self, index: Index) -> Option<&(Index, Voters)> {
         let mut latest_first = self.configurations.iter().rev();
         latest_first.find(|(entry_index, _)| *entry_index <= index)
@@ -145,7 +146,8 @@ impl<C: Clone> Log<C> {
     pub fn check(&self, prev_log_index: Index, prev_log_term: Term) -> Result<(), Appended> {
         let (term, index) = match self.term_at(prev_log_index) {
             Some(term) if term == prev_log_term => return Ok(()),
-            // A snapshot includes only committed entries, and every leader has those.
+            // The entry is inside the snapshot, so it matches: a snapshot includes only committed entries, and every
+            // leader has those.
             None if prev_log_index < self.last_included_index => return Ok(()),
             None => (None, self.last_index() + 1),
             Some(term) => (Some(term), self.first_index_of_term(term)),
@@ -266,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn last_of_term_considers_the_snapshot_boundary() {
+    fn last_index_of_term_considers_the_snapshot_boundary() {
         let mut log = log(&[1, 1, 4, 4, 6]);
         assert_eq!(log.last_index_of_term(4), Some(4));
         assert_eq!(log.last_index_of_term(5), None);

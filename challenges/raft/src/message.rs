@@ -15,7 +15,8 @@ pub type Term = u64;
 /// Position in the log. The first entry has index 1; 0 is the position before it.
 pub type Index = u64;
 
-/// The ID of a read that is waiting for its read index. The ID is unique among the reads of the requesting server.
+/// The ID of a read that is waiting for its *read index*, the index up to which the log must be applied before the read
+/// is served. The ID is unique among the reads of the requesting server.
 pub type ReadId = u64;
 
 /// A cluster configuration: the voting servers, in any order. A majority of them elects leaders and commits entries.
@@ -85,8 +86,9 @@ pub enum Rpc<C> {
         entries: Vec<Entry<C>>,
         /// The leader's `commit_index`.
         leader_commit: Index,
-        /// The leader's round number, which the reply echoes. The reply proves that the follower still recognized this
-        /// leader after the round began (§8, reads).
+        /// The leader's round number, which the reply echoes. The leader begins a new round when it must confirm its
+        /// leadership for reads. The reply proves that the follower still recognized this leader after the round began
+        /// (§8).
         round: u64,
     },
     /// The reply to [`AppendEntries`](Self::AppendEntries).

@@ -71,9 +71,9 @@ impl<C: Clone> Persistent<C> {
         }
     }
 
-    /// Returns the last configuration at or before `index`, with the index of the entry or snapshot that
-    /// contains it. Returns `None` for the cluster's initial configuration. `index` must not precede the end
-    /// of the snapshot.
+    /// Returns the last configuration (set of voters) at or before `index`, with the index of the entry or snapshot
+    /// that contains it. Returns `None` if the cluster's initial configuration still applies at `index`. `index` must
+    /// not precede the end of the snapshot.
     pub fn configuration_at(&self, index: Index) -> Option<(Index, Voters)> {
         let log_configuration = self.log.configuration_at(index).cloned();
         log_configuration.or_else(|| {

@@ -5,9 +5,9 @@
 //! replicated state records the stamps and outputs of executed commands. A node can therefore answer its client even if
 //! the node skipped the command's entry by installing a snapshot.
 //!
-//! The session state is bounded. Each stamp includes the sequence number of its node's oldest pending command, and the
-//! outputs of older commands are removed. If a duplicate of such an old command is committed later, it is not executed,
-//! because its client is no longer waiting.
+//! The session state is bounded. Each stamp includes the sequence number of the oldest command that its node is still
+//! waiting for, and the outputs of older commands are removed. The node has *abandoned* any older command that has not
+//! been executed yet. An older command that is committed later is therefore skipped, whether or not it is a duplicate.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ use crate::message::Command;
 pub struct Stamped<C> {
     /// The node whose client sent the command. A [`Replica`](crate::Replica) appends its disk ID to the node name.
     pub node: Rc<str>,
-    /// The boot count of that node when it accepted the command.
+    /// The boot count (number of starts) of that node when it accepted the command.
     pub boot: u64,
     /// The command's sequence number, which restarts at 1 on each boot of the node.
     pub sequence: u64,
@@ -81,7 +81,9 @@ pub struct Sessions<O>(BTreeMap<Rc<str>, Session<O>>);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Session<O> {
+    /// The node's highest boot count in any stamp so far.
     boot: u64,
+    /// The highest `Stamped::oldest` of that boot.
     oldest: u64,
     /// Outputs by sequence number, from `oldest` on.
     executed: BTreeMap<u64, O>,
@@ -138,8 +140,8 @@ mod tests {
         Stamped::new("n1", boot, sequence, oldest, 10 * sequence)
     }
 
-    /// Executes commands whose output is ten times their sequence number. Returns one flag per command, which is true
-    /// if the command was executed.
+    /// Executes one command for each `(boot, sequence, oldest)` in `stamps`. A command's output is ten times its
+    /// sequence number. Returns one flag per command, which is true if the command was executed.
     fn execute(sessions: &mut Sessions<u64>, stamps: &[(u64, u64, u64)]) -> Vec<bool> {
         let execute = |&(boot, sequence, oldest): &(u64, u64, u64)| {
             let output = sessions.execute(&stamped(boot, sequence, oldest), |command| *command);
@@ -155,7 +157,7 @@ mod tests {
         assert_eq!(execute(&mut sessions, &stamps), [true, true, false, false]);
         assert_eq!(sessions.outcome("n1", 1, 2), Some(&20));
         assert_eq!(sessions.outcome("n1", 1, 3), None);
-        assert_eq!(sessions.outcome("n1", 2, 2), None, "of another boot");
+        assert_eq!(sessions.outcome("n1", 2, 2), None, "boot 2 has no outputs");
     }
 
     #[test]

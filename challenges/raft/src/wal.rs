@@ -33,12 +33,13 @@ const HEADER_BYTES: usize = 12;
 /// larger one lengthens recovery. With 4, rewriting adds about a third to the bytes written.
 const MAX_GROWTH_FACTOR: u64 = 4;
 
-/// Factor by which the log may outgrow its compaction threshold while the rewrite is postponed. A lagging follower can
-/// catch up as long as the leader's write rate is at most `MAX_GROWTH_FACTOR * MAX_POSTPONEMENT_FACTOR` times the rate
-/// of the snapshot transfer.
+/// Factor by which the log may outgrow its compaction threshold. A leader postpones compaction up to that size while a
+/// lagging follower still needs its entries. The follower can catch up as long as the leader's write rate is at most
+/// `MAX_GROWTH_FACTOR * MAX_POSTPONEMENT_FACTOR` times the rate of the snapshot transfer.
 const MAX_POSTPONEMENT_FACTOR: u64 = 16;
 
-/// Admission states by Raft group number. One node's servers in several groups can share a log.
+/// Admission states by Raft group number. An admission state records whether a server that started with an empty disk
+/// may vote yet. A node that has servers in several Raft groups stores all of them in one log.
 type AdmissionStates = BTreeMap<u32, AdmissionState>;
 
 /// The contents of a frame: the records of one write.
@@ -46,7 +47,8 @@ type AdmissionStates = BTreeMap<u32, AdmissionState>;
 struct Frame<R> {
     /// Number of times this server has started.
     boot: u64,
-    /// The [settings](Wal::store_settings). Present only in the first frame after a boot or a rewrite.
+    /// The program's [settings](Wal::store_settings), if it stores any. Present only in the first frame after a boot or
+    /// a rewrite.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
     /// The [admission states](Wal::store_admission_state) that have changed, or all of them in a rewrite.
@@ -67,6 +69,7 @@ pub struct Wal {
     /// True once a frame has been written since the server started.
     is_boot_durable: bool,
     size_bytes: u64,
+    /// The size of the log right after the last rewrite, or 0 if there has been no rewrite since the server started.
     bytes_after_rewrite: u64,
     /// The log is not rewritten below this size.
     min_compaction_bytes: u64,
@@ -107,7 +110,7 @@ impl Scanned {
     }
 
     /// Truncates any torn frame at the end. Returns the log, and a diagnostic message if there was a torn frame. A log
-    /// smaller than `min_compaction_bytes` is never [due for compaction](Wal::is_long).
+    /// smaller than `min_compaction_bytes` is never [due for compaction](Wal::should_compact).
     ///
     /// # Errors
     ///
@@ -142,7 +145,7 @@ impl Scanned {
 
 impl Wal {
     /// Reads a disk and truncates any torn frame at its end. A log smaller than `min_compaction_bytes` is never
-    /// [due for compaction](Self::is_long).
+    /// [due for compaction](Self::should_compact).
     ///
     /// # Errors
     ///
@@ -243,8 +246,8 @@ impl Wal {
         self.boot
     }
 
-    /// Stores the settings that the records depend on, so that a later start can [compare](Scanned::settings) them with
-    /// its own. Call this method before the first write.
+    /// Stores the program's settings that the records depend on, such as a number of shards. A later start can then
+    /// [compare](Scanned::settings) them with its own. Call this method before the first write.
     pub fn store_settings(&mut self, settings: Value) {
         self.settings = Some(settings);
     }
@@ -286,7 +289,7 @@ impl Wal {
 
     /// Returns whether the log should be compacted, that is, rewritten from a snapshot.
     pub fn should_compact(&self) -> bool {
-        self.size_bytes > self.rewrite_threshold()
+        self.size_bytes > self.compaction_threshold()
     }
 
     /// Deprecated name of [`Self::should_compact`].
@@ -295,15 +298,16 @@ impl Wal {
         self.should_compact()
     }
 
-    /// Returns whether the log must be compacted even if a follower still needs its entries.
+    /// Returns whether the log is so large that compaction may not be postponed any longer, even if a follower still
+    /// needs its entries.
     pub(crate) fn must_compact(&self) -> bool {
         self.size_bytes
             > self
-                .rewrite_threshold()
+                .compaction_threshold()
                 .saturating_mul(MAX_POSTPONEMENT_FACTOR)
     }
 
-    fn rewrite_threshold(&self) -> u64 {
+    fn compaction_threshold(&self) -> u64 {
         self.min_compaction_bytes
             .max(MAX_GROWTH_FACTOR * self.bytes_after_rewrite)
     }

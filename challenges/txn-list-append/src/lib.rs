@@ -8,7 +8,7 @@
 pub mod hardened;
 pub mod steps;
 
-#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+#[allow(dead_code, reason = "only a standalone build calls its `main`")]
 mod simple;
 mod strategy;
 

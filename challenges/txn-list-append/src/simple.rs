@@ -8,8 +8,8 @@
 //!
 //! This survives partitions and crashes, because nodes talk only to lin-kv and keep nothing but a
 //! cache. It does not survive an outage of lin-kv, or a network that duplicates the compare-and-set:
-//! if the duplicate's failure is reported first, the transaction is applied twice. All writers contend
-//! for the root, and old leaves are never deleted.
+//! if the duplicate's failure is reported first, the node retries a transaction that has committed,
+//! and applies it twice. All writers contend for the root, and old leaves are never deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,13 +17,13 @@ use glomers::prelude::*;
 use glomers::stable_hash;
 use glomers::sync::{Notify, oneshot};
 
-/// More leaves make each of them smaller, but the root larger.
+/// The number of leaves. With more leaves, each leaf is smaller, but the root is larger.
 const LEAF_COUNT: u64 = 64;
 
-/// How often a batch is executed before its clients get error 30, a conflict.
+/// The number of attempts to commit a batch before its clients get error 30, a conflict.
 const MAX_ATTEMPTS: u32 = 100;
 
-/// The longest pause between batches. Without a limit, a timeout would cause a far longer stall.
+/// The longest pause between batches. A pause grows with the commit time, which a timeout inflates.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
 /// The name under which each leaf is stored, by the leaf's number. An empty leaf has no name.
@@ -100,7 +100,7 @@ impl Node for Database {
             for (txn, client) in batch.into_iter().zip(clients) {
                 let _ = client.send(outcome.clone().map(|()| Reply::TxnOk { txn }));
             }
-            // This node has the newest leaves cached, so without a pause it would win every race.
+            // Pause to let other nodes commit. With its warm cache, this node would win every race.
             let turns = cx.peers().len() as f64 * cx.rng().random_range(0.0..2.0);
             let pause = start.elapsed().mul_f64(turns);
             cx.sleep(pause.min(MAX_PAUSE)).await;
@@ -109,7 +109,7 @@ impl Node for Database {
 }
 
 /// Commits a batch, and fills in its reads. Only a conflict is retried, because it certainly had no
-/// effect. After a timeout the root may have been replaced.
+/// effect. A timeout is not retried, because the compare-and-set may have succeeded.
 async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
     for _ in 0..MAX_ATTEMPTS {
         match try_commit(batch, cache, cx).await {
@@ -120,8 +120,8 @@ async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> R
     Err(Error::txn_conflict("other nodes kept replacing the root"))
 }
 
-/// Executes a batch on the current root. It takes effect at the compare-and-set, or at the read of
-/// the root if it changes nothing.
+/// Executes a batch on the current root. The batch takes effect at the compare-and-set. A read-only
+/// batch needs none, and takes effect when the root is read.
 async fn try_commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
     let store = cx.lin_kv();
     let root: Root = store.read("root").await?.unwrap_or_default();
@@ -170,7 +170,7 @@ async fn fetch_leaves(
     Ok(())
 }
 
-/// Executes the transactions one after another, and returns changed copies of leaves by number.
+/// Executes the transactions in order. Returns the new version of each changed leaf, by number.
 fn execute(batch: &mut [Transaction], root: &Root, cache: &Cache) -> BTreeMap<u64, Leaf> {
     let mut changed = BTreeMap::new();
     let empty = Leaf::new();

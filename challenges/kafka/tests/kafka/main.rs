@@ -4,8 +4,8 @@
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
-#[path = "../../../raft/tests/support/driven.rs"]
-mod driven;
+#[path = "../../../raft/tests/support/controlled_node.rs"]
+mod controlled_node;
 mod every_order;
 mod faults;
 mod official;

@@ -7,7 +7,7 @@ use glomers::Context;
 use kafka::Variant;
 use serde_json::json;
 
-use crate::driven::ControlledNode;
+use crate::controlled_node::ControlledNode;
 use crate::outages::{Bounds, assert_recovers};
 
 #[test]

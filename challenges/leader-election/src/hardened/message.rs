@@ -29,7 +29,7 @@ impl From<Packet> for Envelope {
 /// A message and its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packet {
-    /// The proposed term in a pre-vote, and the sender's current term in all other messages.
+    /// The proposed term in a pre-vote request or grant, and the sender's current term in all other messages.
     pub term: Term,
     /// The message.
     pub message: Message,

@@ -25,15 +25,18 @@ pub use timing::{CLOCK_RATE_ERROR, Timing};
 use crate::{Clock, Term};
 use message::{Envelope, Packet};
 
-/// The log size above which the log is rewritten. It corresponds to about a thousand elections.
+/// The log size above which the log is rewritten with only the latest term and vote. It corresponds to about a thousand
+/// elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
 
 /// A node that takes part in lease-based leader election.
 pub struct Lease {
     elector: RefCell<Elector>,
+    /// The admission filter, which keeps a node with an empty disk from voting until that is safe.
     admission: RefCell<Admission<Elector>>,
+    /// The write-ahead log, until `run` takes it.
     wal: Cell<Option<Wal>>,
-    /// The term on disk. Replies never contain a later term, because a crash could lose it.
+    /// The term on disk. Replies to clients never contain a later term, because a crash could lose it.
     durable_term: Cell<Term>,
     state_changed: Notify,
     clock: Clock,
@@ -75,6 +78,7 @@ impl Lease {
         let vote = (term, persistent.voted_for.map(NodeId::from));
         let seed = cx.rng().random();
         let elector = Elector::new(id, cx.nodes(), timing, seed, vote, clock.now());
+        // The log stores one admission state per Raft group. This node uses only group 0.
         let admission = elector.admission(wal.admission_state(0).cloned(), seed);
         Ok(Self {
             admission: RefCell::new(admission),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The maximum clock drift between two nodes that leases tolerate: 1%.
+/// The largest relative difference between the clock rates of two nodes that leases tolerate: 1%.
 ///
 /// Ordinary crystals differ by at most 0.02%, and ntpd adjusts the rate by at most 0.05%. The chrony daemon may adjust
 /// the rate by 8.3% unless its `maxslewrate` is lowered.
@@ -25,8 +25,8 @@ pub struct Timing {
     /// The minimum time that a candidate waits for a majority. A voter that grants a vote or pre-vote postpones its own
     /// candidacy for the same time. Random jitter of up to the same duration is added.
     pub election_timeout: Duration,
-    /// The delay between the candidacies of successive nodes. It exceeds the network latency, so that only
-    /// one node becomes a candidate.
+    /// The delay between the candidacies of successive nodes after a lease has expired. It exceeds the network latency,
+    /// so that the first candidate's request arrives before the next node becomes a candidate.
     pub stagger: Duration,
 }
 

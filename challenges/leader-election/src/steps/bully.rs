@@ -1,5 +1,5 @@
-//! Step 2, the Bully algorithm (Garcia-Molina, 1982): the highest id wins. **Wrong**: a partitioned coordinator
-//! keeps leading after its successor is elected.
+//! Step 2, the Bully algorithm (Garcia-Molina, 1982): the live node with the highest id becomes the leader, which the
+//! paper calls the *coordinator*. **Wrong**: a partitioned coordinator keeps leading after its successor is elected.
 //!
 //! A node that suspects the coordinator sends ELECTION to all higher ids. If none of them answers OK in time, it
 //! becomes the coordinator and announces itself to all lower ids. If a higher node does answer, that node takes over
@@ -54,26 +54,28 @@ enum Outgoing {
     Bully(Message),
 }
 
-/// The phase of a node, and the time at which it ends.
+/// The phase of a node, and the time at which that phase ends.
 #[derive(Debug)]
 enum Phase {
     /// The node is the coordinator, and sends its next heartbeat at `deadline`.
-    Coordinating { term: Term, until: Instant },
+    Coordinating { term: Term, deadline: Instant },
     /// The node follows a coordinator, and suspects it at `deadline`.
     Following {
         coordinator: NodeId,
         term: Term,
-        until: Instant,
+        deadline: Instant,
     },
     /// The node has sent ELECTION, and becomes the coordinator at `deadline`.
-    Electing { until: Instant },
+    Electing { deadline: Instant },
     /// The node has received OK, and begins another election at `deadline`.
-    Waiting { until: Instant },
+    Waiting { deadline: Instant },
 }
 
 /// A node that runs the Bully algorithm.
 pub struct Bully {
+    /// Each node's position in the node list. A later position counts as a higher id.
     positions: BTreeMap<NodeId, usize>,
+    /// This node's position.
     position: usize,
     state: RefCell<State>,
     state_changed: Notify,
@@ -94,7 +96,7 @@ impl Bully {
             positions,
             state: RefCell::new(State {
                 phase: Phase::Waiting {
-                    until: Instant::now(),
+                    deadline: Instant::now(),
                 },
                 highest_term: 0,
             }),
@@ -129,8 +131,8 @@ impl Bully {
                 }
             }
             (Message::Ok, Phase::Electing { .. }) => {
-                let until = Instant::now() + COORDINATOR_TIMEOUT;
-                state.phase = Phase::Waiting { until };
+                let deadline = Instant::now() + COORDINATOR_TIMEOUT;
+                state.phase = Phase::Waiting { deadline };
             }
             (Message::Ok, _) => {}
             (Message::Coordinator { term }, _) if is_sender_higher => {
@@ -165,7 +167,7 @@ impl Bully {
     pub async fn run(&self, cx: &Context) {
         loop {
             let leader = self.leader(cx);
-            let (until, term) = {
+            let (deadline, term) = {
                 let state = self.state.borrow();
                 (state.phase.deadline(), state.highest_term)
             };
@@ -174,7 +176,7 @@ impl Bully {
             tokio::select! {
                 biased;
                 () = self.state_changed.notified() => {}
-                () = sleep_until(until) => self.on_timeout(cx),
+                () = sleep_until(deadline) => self.on_timeout(cx),
             }
         }
     }
@@ -184,8 +186,8 @@ impl Bully {
         let state = &mut *self.state.borrow_mut();
         match state.phase {
             Phase::Coordinating { term, .. } => {
-                let until = Instant::now() + HEARTBEAT_INTERVAL;
-                state.phase = Phase::Coordinating { term, until };
+                let deadline = Instant::now() + HEARTBEAT_INTERVAL;
+                state.phase = Phase::Coordinating { term, deadline };
                 for peer in cx.peers() {
                     cx.send(peer, &Outgoing::Bully(Message::Heartbeat { term }));
                 }
@@ -201,8 +203,8 @@ impl Bully {
         if higher_nodes.is_empty() {
             return self.become_coordinator(state, cx);
         }
-        let until = Instant::now() + OK_TIMEOUT;
-        state.phase = Phase::Electing { until };
+        let deadline = Instant::now() + OK_TIMEOUT;
+        state.phase = Phase::Electing { deadline };
         for node in higher_nodes {
             cx.send(node, &Outgoing::Bully(Message::Election));
         }
@@ -212,8 +214,8 @@ impl Bully {
     fn become_coordinator(&self, state: &mut State, cx: &Context) {
         let term = next_wall_clock_term(cx, state.highest_term);
         state.highest_term = term;
-        let until = Instant::now() + HEARTBEAT_INTERVAL;
-        state.phase = Phase::Coordinating { term, until };
+        let deadline = Instant::now() + HEARTBEAT_INTERVAL;
+        state.phase = Phase::Coordinating { term, deadline };
         for node in &cx.nodes()[..self.position] {
             cx.send(node, &Outgoing::Bully(Message::Coordinator { term }));
         }
@@ -226,7 +228,7 @@ impl State {
         self.phase = Phase::Following {
             coordinator: coordinator.into(),
             term,
-            until: Instant::now() + SUSPECT_AFTER,
+            deadline: Instant::now() + SUSPECT_AFTER,
         };
     }
 }
@@ -234,10 +236,10 @@ impl State {
 impl Phase {
     fn deadline(&self) -> Instant {
         match self {
-            Phase::Coordinating { until, .. }
-            | Phase::Following { until, .. }
-            | Phase::Electing { until }
-            | Phase::Waiting { until } => *until,
+            Phase::Coordinating { deadline, .. }
+            | Phase::Following { deadline, .. }
+            | Phase::Electing { deadline }
+            | Phase::Waiting { deadline } => *deadline,
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Tests the solution and the steps of the lesson against the adversary,
-//! a nemesis that watches the traffic and attacks the node in charge.
+//! Tests the solution and the steps of the lesson against the adversary, a nemesis that watches the traffic and attacks
+//! the current leader. The clusters and faults come from a *swarm*, a generator of random test configurations.
 
 use eddy_bench::simulation::{FaultKind, ms};
 

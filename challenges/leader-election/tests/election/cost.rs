@@ -82,7 +82,8 @@ fn election_cost_is_quadratic_for_bully_and_linear_for_lease() {
         eprintln!("{strategy:?}: {messages:?} messages for {small_size} and {large_size} nodes");
         messages[1] / messages[0]
     };
-    // The large cluster has five times as many nodes.
+    // The large cluster has five times as many nodes. Quadratic growth means a factor of about 25, and linear growth a
+    // factor of about 5.
     assert!(growth_factor(Strategy::Bully) > 15.0);
     assert!(growth_factor(Strategy::Lease) < 8.0);
 }

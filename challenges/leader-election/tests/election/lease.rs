@@ -12,7 +12,8 @@ use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Strategy, analysis
 const SEEDS: u64 = 4;
 
 /// Runs five nodes under faults and asserts that the run is valid: there is at most one leader at a time, and all nodes
-/// eventually agree on the leader.
+/// eventually agree on the leader. `fault_occurred` checks that the faults had an effect. Some tests count *tenures*
+/// for that, each of which is one node's leadership in one term.
 fn assert_lease_survives(
     faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync,
     fault_occurred: fn(&Run) -> bool,

@@ -1,4 +1,5 @@
-//! Tests recovery from outages and from lost disks. `DESIGN.md` documents the time bounds.
+//! Tests recovery from lost disks and from *outages*: faults such as crashes and partitions that hit an idle cluster.
+//! `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload;
@@ -42,6 +43,6 @@ fn cluster_survives_disk_loss_on_each_node() {
 }
 
 #[test]
-fn disk_loss_in_the_only_quorum_is_safe() {
+fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(node, load);
 }

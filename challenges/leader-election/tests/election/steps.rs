@@ -1,4 +1,5 @@
-//! Tests what each step of the lesson achieves and how it fails. The final step is tested separately.
+//! Tests what each step of the lesson achieves and how it fails. The final step, the lease strategy, appears here only
+//! for comparison. Its own tests are in `lease.rs`.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::Fault;

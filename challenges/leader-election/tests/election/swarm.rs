@@ -8,6 +8,7 @@ use raft::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, analysis, node_factory};
 
+/// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub fn swarm() -> Swarm {
     Swarm::of(workload::LeaderElection)
         .nodes(1..=7)
@@ -15,7 +16,7 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-/// Runs a generated configuration. Disks lose unsynced bytes, and clock rates differ by up to 1%.
+/// Runs a generated configuration. Crashes lose unsynced bytes, and clock rates differ by up to 1%.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
     let sync_latency = ms(rng.random_range(0..10));

@@ -1,7 +1,8 @@
 //! Step 6, the final solution. It uses the [`raft`] crate, which persists its log and serves reads without log entries.
 //!
 //! The crate applies the same commands in the same order on every node, exactly once. This file only dispatches
-//! requests: a change is appended to the log, and a read waits for a read index.
+//! requests. A change (a write or a compare-and-set) is appended to the log. A read waits until this node has applied
+//! the log up to the *read index*, which the leader supplies.
 
 pub mod registers;
 
@@ -19,7 +20,7 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(900);
 /// A request from a client, or a message from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
+#[allow(missing_docs, reason = "the workload specifies these fields")]
 pub enum Request {
     /// Reads the value of a key.
     Read { key: ExactJson },
@@ -38,7 +39,7 @@ pub enum Request {
 /// The reply to a client.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
+#[allow(missing_docs, reason = "the workload specifies these fields")]
 pub enum Reply {
     /// The value of the key.
     ReadOk { value: ExactJson },
@@ -61,8 +62,8 @@ impl LinKv {
         Ok(Self(Replica::new(cx, disk, options)?))
     }
 
-    /// Applies a change at most once. A change with an unknown outcome must not be retried, so the indefinite
-    /// error is passed on to the client.
+    /// Submits a change to the log and waits for its result. After a timeout the outcome is unknown, and submitting the
+    /// change again could apply it twice. The indefinite error is therefore passed on to the client.
     async fn apply_change(&self, change: Change) -> Result<()> {
         Ok(self.0.execute(change).await??)
     }

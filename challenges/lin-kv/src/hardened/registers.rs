@@ -12,7 +12,7 @@ pub struct Registers(BTreeMap<String, ExactJson>);
 /// A change to a register.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
+#[allow(missing_docs, reason = "the workload specifies these fields")]
 pub enum Change {
     /// Sets the value.
     Write { key: ExactJson, value: ExactJson },

@@ -12,7 +12,7 @@ use crate::hardened::registers::{Change, Registers};
 /// node may reply.
 #[allow(
     async_fn_in_trait,
-    reason = "nodes are single-threaded, so no bound is missing"
+    reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
     /// A request between nodes.
@@ -76,7 +76,7 @@ impl Operation {
 /// A request from a client or another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
+#[allow(missing_docs, reason = "the workload specifies these fields")]
 pub enum Request<M> {
     Read {
         key: ExactJson,
@@ -99,7 +99,7 @@ pub enum Request<M> {
 /// A reply to a client or another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the fields are those of the workload")]
+#[allow(missing_docs, reason = "the workload specifies these fields")]
 pub enum Reply<A> {
     ReadOk { value: ExactJson },
     WriteOk {},
@@ -122,7 +122,8 @@ enum OutgoingRequest<O, M> {
     Peer(M),
 }
 
-/// Forwards a client's operation to the primary or leader. An operation is forwarded only once, so it cannot loop.
+/// Forwards a client's operation to the primary or leader `to`. Returns an error instead if the operation came from
+/// another node, because forwarding it a second time could form a loop.
 pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<ExactJson> {
     if cx.peers().iter().any(|peer| **peer == *cx.sender()) {
         let text = "the nodes do not agree on a leader yet";

@@ -35,7 +35,8 @@ pub struct Successor {
     required_replies: usize,
     /// The latest view that this node has seen.
     view: Cell<u64>,
-    /// Whether this node is the primary, and has recovered its predecessor's state.
+    /// Whether this node is the primary of `view` and has finished taking over, by collecting the other nodes'
+    /// replicas.
     is_primary: Cell<bool>,
     replica: RefCell<Copy>,
     /// The time at which this node last heard from a primary.
@@ -45,6 +46,7 @@ pub struct Successor {
 /// A replica of the registers. Replicas are ordered by view, and then by version.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Copy {
+    /// The view of the primary that produced this state.
     view: u64,
     /// The number of operations so far.
     version: u64,

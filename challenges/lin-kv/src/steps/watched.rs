@@ -1,5 +1,5 @@
-//! Wraps the one-file Raft for the lesson. The wrapper reports each node's state for the lesson's diagrams, and can
-//! reproduce the bug in Figure 8 of the Raft paper.
+//! Wraps the one-file Raft (`simple.rs`) for the lesson. The wrapper reports each node's state for the lesson's
+//! diagrams, and can reproduce the bug in Figure 8 of the Raft paper.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -14,6 +14,7 @@ const MAX_DISPLAYED_ENTRIES: usize = 12;
 /// A node of the one-file Raft that reports its state.
 pub struct Watched {
     raft: Raft,
+    /// Whether a leader commits entries without checking that they are from its own term, which is the bug.
     skips_term_check: bool,
 }
 

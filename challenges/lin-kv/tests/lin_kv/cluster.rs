@@ -126,8 +126,8 @@ pub fn answered_fraction(run: &Run, start_time: Duration) -> f64 {
     f64::from(answered_count) / f64::from(total)
 }
 
-/// Returns the node that received an operation. A client keeps its node when its process number
-/// changes.
+/// Returns the index of the node that received an operation. A client gets a new process number after an operation with
+/// an unknown outcome, but the new number maps to the same node.
 pub fn node_of(invocation: &Operation, node_count: usize) -> usize {
     match invocation.process {
         Process::Client(id) => id as usize % node_count,

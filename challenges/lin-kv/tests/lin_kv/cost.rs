@@ -34,7 +34,8 @@ fn run_light_load(seed: Seed, node_count: usize) -> Run {
     let run = Simulation::new(seed)
         .nodes(node_count, nodes(&Disks::default(), options()))
         .latency(Latency::constant(LATENCY))
-        // All clients share one key, so that every node receives reads.
+        // Use the workload's minimum of two clients per node. All clients then share one key, and each node has one
+        // client that only reads.
         .run(
             load(node_count)
                 .rate(4.0)
@@ -46,8 +47,8 @@ fn run_light_load(seed: Seed, node_count: usize) -> Run {
     run
 }
 
-/// Asserts that operations of type `f` at the selected nodes take at least `expected`, and that the latency at quantile
-/// `quantile` is at most `expected` plus the queue delay.
+/// Asserts two bounds on operations of type `f` at the selected nodes. The fastest operation takes `expected`, and the
+/// latency at `quantile` is at most `expected` plus [`QUEUE_DELAY`]. Both bounds allow for [`TOLERANCE`].
 #[track_caller]
 fn assert_latency(
     run: &Run,
@@ -95,9 +96,9 @@ fn leader_operation_takes_one_round_trip() {
     });
 }
 
-/// In a three-node cluster, a follower that forwards a command can commit the entry as soon as it stores it. A
-/// follower's request for a read index also confirms the leader's authority. A read takes longer while a write is in
-/// progress.
+/// In a three-node cluster, a follower and the leader are a quorum. A follower that forwards a command can therefore
+/// commit the entry as soon as it stores it. For a read, the follower's own request confirms that the leader still
+/// leads. A read must also wait for any write in progress, so only the fastest 60% of the reads are checked.
 #[test]
 fn follower_operation_takes_one_round_trip_with_three_nodes() {
     for_each_seed(|seed| {

@@ -13,8 +13,9 @@ use crate::cluster::{
     options,
 };
 
-/// The leader persists an entry before sending it, and a follower persists it before replying. A change
-/// therefore takes at least two syncs, even without network latency. A read writes nothing.
+/// The leader persists an entry before sending it, and a follower persists it before replying. A change (a write or a
+/// compare-and-set) therefore takes at least two syncs, even without network latency. A single node needs only one
+/// sync, and a read needs none.
 #[test]
 fn change_is_acknowledged_after_two_syncs() {
     for_each_seed(|seed| {
@@ -37,8 +38,8 @@ fn change_is_acknowledged_after_two_syncs() {
     });
 }
 
-/// Heartbeats and their replies do not wait for a sync. The leader therefore survives even if every sync
-/// takes longer than an election timeout, and operations in progress succeed.
+/// Heartbeats and their replies do not wait for a sync. The leader therefore stays in office even if every sync takes
+/// longer than an election timeout. The test checks that no node starts a pre-vote once the disks are slow.
 #[test]
 fn slow_disks_do_not_depose_the_leader() {
     for sync_time in [ms(500), ms(1000)] {

@@ -7,10 +7,11 @@ use raft::Disks;
 
 use crate::cluster::{nodes, options};
 
-/// The time that three nodes need to elect their first leader, with timeouts that are a tenth of the usual ones.
+/// The time that three nodes need to elect their first leader with the test's timeouts, which are about a tenth of the
+/// defaults.
 const ELECTION_TIME: std::time::Duration = ms(90);
 
-/// Under `make sim`, the search also duplicates a message.
+/// The search includes one crash. In the long test runs of `make sim`, it also includes one duplicated message.
 #[test]
 fn write_and_read_are_linearizable_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);

@@ -1,4 +1,7 @@
 //! Tests that operations stay linearizable under every kind of fault, and that the cluster recovers afterward.
+//!
+//! Availability is measured as the fraction of *answered* operations: those that succeeded, or that failed only because
+//! of a missing key or a compare-and-set mismatch.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -123,7 +126,8 @@ fn combined_faults_preserve_linearizability() {
         print_metrics("everything", &run);
         assert_recovered(&run);
     });
-    // Check this only with enough runs. In just a few runs, one kind of fault may never take effect.
+    // Assert that every kind of fault took effect, but only if there were enough runs. In just a few runs, one kind may
+    // have no effect by chance.
     if total.runs >= 5 {
         let network_faults = [total.dropped, total.lost, total.duplicated, total.delayed];
         let counts = network_faults
@@ -150,7 +154,7 @@ fn isolated_node_returns_definite_errors_before_client_timeout() {
             })
             .run(load(3));
         run.assert_valid();
-        // Until this time, requests that the node forwarded to the leader have an unknown outcome.
+        // Until this time, the node may still forward requests to its old leader, and their outcome is unknown.
         let cut_detected_at = cut_at + REQUEST_TIMEOUT;
         let mut refused_count = 0;
         for (invocation, completion) in operations(&run) {

@@ -26,7 +26,8 @@ fn fault_free_latency_and_message_count_stay_within_bounds() {
                 let latency_at =
                     |quantile: f64| latencies[(latencies.len() as f64 * quantile) as usize];
                 let expected = 2 * round_trips * LATENCY + slack;
-                // One queue per node delivers all messages, so a request may wait for a message in transit.
+                // The harness delivers a node's messages through one queue, so a client's request may wait up to
+                // `LATENCY` behind a message between nodes.
                 assert!(
                     latency_at(0.5) <= expected + LATENCY,
                     "{f}: {:?}",
@@ -43,8 +44,8 @@ fn fault_free_latency_and_message_count_stay_within_bounds() {
     }
 }
 
-/// Returns a schedule with Maelstrom's partition kinds. One kind is omitted, because it would cut no link in a
-/// three-node cluster.
+/// Returns a schedule with Maelstrom's kinds of partition. `MinorityThird` is omitted, because it would cut no link in
+/// a three-node cluster.
 fn partitions() -> Schedule {
     let kinds = [
         PartitionKind::One,

@@ -37,8 +37,8 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
 const WRITE_REQUEST: &str = r#""type":"write","key":1,"value":5"#;
 const READ_REQUEST: &str = r#""type":"read","key":1"#;
 
-/// When one harness process runs several tests in a row, the tests must be independent, as with Maelstrom's
-/// `--test-count 2`.
+/// Tests that run one after another, as with Maelstrom's `--test-count 2`, must be independent. A new process must
+/// therefore not find the previous process's write. Error code 20 means that the key does not exist.
 #[test]
 fn process_without_data_dir_starts_with_an_empty_log() {
     assert!(run(None, &[WRITE_REQUEST])[1].contains("write_ok"));

@@ -1,4 +1,5 @@
-//! Tests recovery from outages and from lost disks. `DESIGN.md` documents the bounds on recovery time.
+//! Tests recovery from lost disks and from *outages*: faults such as crashes and partitions that hit an idle cluster.
+//! `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::nemesis::{Fault, Kill, Target};
 use eddy_bench::net::Latency;
@@ -49,8 +50,9 @@ fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(node, load);
 }
 
-/// A snapshot transfer takes dozens of round trips here, which is longer than the interval between the
-/// leader's snapshots.
+/// With 20-byte chunks, a snapshot transfer takes dozens of round trips. That is longer than the usual interval between
+/// the leader's snapshots, and each new snapshot would restart the transfer. The follower catches up only if the leader
+/// postpones its snapshots.
 #[test]
 fn follower_catches_up_by_snapshot_under_steady_writes() {
     let mut options = options();

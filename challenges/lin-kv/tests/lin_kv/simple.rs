@@ -29,6 +29,7 @@ fn run_until_recovered(config: &Configuration) -> Run {
     run
 }
 
+/// The adversary is a nemesis that watches the run and attacks the current leader.
 #[test]
 fn stays_linearizable_and_recovers_under_the_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, run_until_recovered);

@@ -59,7 +59,8 @@ fn assert_not_linearizable(run: &Run) {
     assert!(explanation.contains("linearizable"), "{explanation}");
 }
 
-/// Returns the fraction of operations at n1 and n2 that were answered, among those that began in `from..to`.
+/// Returns the fraction of answered operations at n1 and n2, among those that began in `from..to`. An operation is
+/// answered if it succeeded, or failed only because of a missing key or a compare-and-set mismatch.
 fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
     let selected = operations(run).filter(|(invocation, _)| {
         (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0
@@ -80,6 +81,7 @@ fn copies_strategy_serves_stale_reads_even_without_faults() {
 #[test]
 fn primary_strategy_is_unavailable_while_the_primary_is_down() {
     for_seeds(1, |seed| {
+        // The strategy stays linearizable under a partition. It fails only in availability.
         run(Strategy::Primary, seed, LATENCY, PARTITION).assert_valid();
         let run = run(Strategy::Primary, seed, LATENCY, CRASH);
         assert_eq!(answered_fraction(&run, secs(3), secs(6)), 0.0);
@@ -116,7 +118,7 @@ fn majority_and_simple_strategies_survive_a_crash_and_a_partition() {
 }
 
 #[test]
-fn majority_restart_loses_data_unless_the_log_is_persistent() {
+fn restarting_a_quorum_loses_data_without_a_persistent_log() {
     for_seeds(1, |seed| {
         assert_not_linearizable(&run(Strategy::Simple, seed, LATENCY, MAJORITY_CRASH));
         run(Strategy::Raft, seed, LATENCY, MAJORITY_CRASH).assert_valid();

@@ -8,6 +8,7 @@ use glomers::prelude::*;
 use lin_kv::{LinKv, REQUEST_TIMEOUT, Strategy};
 use raft::{Disks, Options};
 
+/// Returns a *swarm*, a generator of random test configurations (cluster size, load, network and faults).
 pub fn swarm() -> Swarm {
     Swarm::of(workload::LinKv)
         .rate(50.0..=150.0)
@@ -34,13 +35,13 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         .simulation()
         .nodes(config.nodes, make_node)
         .note(note);
-    // Use an even number of clients per node, so that half of each node's clients only read.
+    // The workload needs an even number of clients per node, because half of each node's clients only read.
     let client_count = 2 * config.nodes * rng.random_range(1..=5);
     simulation.run(config.load().concurrency(client_count))
 }
 
-/// Disks lose unsynced bytes. The log and message size limits are low, so that snapshots are frequent and need several
-/// chunks. Only safety is checked, because some operations may never succeed under severe faults.
+/// Crashes lose unsynced bytes. The log and message size limits are low, so that snapshots are frequent and need
+/// several chunks. Only safety is checked, because some operations may never succeed under severe faults.
 #[test]
 fn random_faults_preserve_linearizability() {
     swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());

@@ -1,4 +1,7 @@
 //! Tests that a client reads back exactly the value that it stored, however large the value is.
+//!
+//! The expected error codes are 10 (not supported), 12 (malformed request), 20 (key does not exist) and 22
+//! (precondition failed).
 
 use glomers::{Context, Link, Seams, serve};
 use lin_kv::LinKv;

@@ -6,7 +6,7 @@ use orders::shop::Shard;
 use orders::{Options, Orders};
 use serde_json::{Value, json};
 
-use crate::support::driven::ControlledNode;
+use crate::support::controlled_node::ControlledNode;
 
 /// Returns the body of the next message for which `is_wanted` is true, and drops the messages before it.
 fn next_matching_message(node: &mut ControlledNode, is_wanted: impl Fn(&Value) -> bool) -> Value {

@@ -7,7 +7,7 @@ use pn_counter::steps::changes::Changes;
 use pn_counter::{PnCounter, ROUND};
 use serde_json::{Value, json};
 
-use crate::driven::ControlledNode;
+use crate::controlled_node::ControlledNode;
 
 /// Sends a client's request and returns the body of the reply. Earlier messages are dropped.
 fn call(node: &mut ControlledNode, mut request: Value) -> Value {

@@ -5,29 +5,30 @@
 //! first start looks the same. Every empty server therefore stays out of the protocol until it is admitted in one of
 //! two ways:
 //!
-//! - Bootstrap (module [`founding`]): the cluster is new, because all servers are empty, or a quorum of empty servers
+//! - Bootstrap (module [`bootstrap`]): the cluster is new, because all servers are empty, or a quorum of empty servers
 //!   started together. These servers are the cluster's *founders*.
 //! - Recovery (module [`roll_call`]): the server polls the others in a *roll call*, and learns enough to honor any vote
 //!   or acknowledgement that it may have forgotten.
 //!
-//! [`Admission`] sits between a server and its network. It drops some messages, which is safe because the protocol
-//! tolerates loss, and attaches [`Note`]s to other messages. The first start of a cluster needs no extra message,
-//! because its notes travel with the first pre-vote.
+//! [`Admission`] sits between a server and its network. It drops some of the server's messages, which is safe because
+//! the protocol tolerates loss. The admission protocol's own data travels in [`Note`]s, which are attached to the
+//! server's messages. The first start of a cluster needs no extra message, because its notes travel with the first
+//! pre-vote.
 
-mod founding;
+mod bootstrap;
 mod note;
 mod roll_call;
-mod standing;
+mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers::NodeId;
 
-use self::founding::Bootstrap;
+use self::bootstrap::Bootstrap;
 pub use self::note::{Note, Report};
 use self::roll_call::RollCall;
-pub use self::standing::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
+pub use self::state::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::{Term, Voters};
 
 /// Explains why an empty server does not bootstrap a cluster even though it can reach a quorum of empty servers.
@@ -40,8 +41,8 @@ const NEEDS_REPORTS_MESSAGE: &str = "this node has no data, but its cluster has 
 
 /// A server that runs an election protocol with terms, pre-votes and votes.
 ///
-/// The protocol must hold an election for term *t* only after a quorum has entered term *t* − 1 or later.
-/// This bounds the terms in which a server may have voted before it lost its disk.
+/// The protocol may hold an election for term *t* only after a quorum has entered term *t* − 1 or later. This rule
+/// bounds the terms in which a server may have voted before it lost its disk.
 pub trait Participant {
     /// A message between servers.
     type Packet;
@@ -90,11 +91,12 @@ pub struct Outbound<P> {
 
 /// The filter between a server and its network.
 ///
-/// The driver's contract is the same as for [`Raft`](crate::Raft). The driver must store the [`state`](Self::state)
-/// with the records of each output, and make both durable before it sends the output's messages.
+/// The *driver*, the code that performs the server's I/O, has the same contract as for [`Raft`](crate::Raft). The
+/// driver must store the [`state`](Self::state) with the records of each output of the server, and make both durable
+/// before it sends the output's messages.
 pub struct Admission<S: Participant> {
     id: NodeId,
-    first_voters: Voters,
+    initial_voters: Voters,
     state: AdmissionState,
     bootstrap: Bootstrap<S::Packet>,
     roll_call: RollCall,
@@ -110,22 +112,23 @@ pub struct Admission<S: Participant> {
 impl<S: Participant> Admission<S> {
     /// Creates the filter of a server that has just started.
     ///
-    /// `stored_state` is the admission state on the server's disk, if any. Otherwise a new disk ID is derived from
-    /// `seed`, which must differ on every start. `interval` should exceed a typical round trip.
+    /// `initial_voters` is the cluster's initial configuration. `stored_state` is the admission state on the server's
+    /// disk. If it is `None`, a new disk ID is derived from `seed`, which must differ on every start. `interval` is the
+    /// time between roll calls and the unit of the bootstrap's timeouts. It should exceed a typical round trip.
     pub fn new(
         server: &S,
         id: NodeId,
-        first_voters: &[NodeId],
+        initial_voters: &[NodeId],
         stored_state: Option<AdmissionState>,
         seed: u64,
         interval: Duration,
     ) -> Self {
         let state = stored_state.unwrap_or_else(|| {
             // Earlier releases stored no admission state, so a nonzero term is the only evidence that the server was a
-            // member.
-            let status = if server.report().term > 0 || first_voters == [id.clone()] {
+            // member. The only voter of a cluster is also admitted at once, because it has no other server to ask.
+            let status = if server.report().term > 0 || initial_voters == [id.clone()] {
                 Status::founder(Founders::new())
-            } else if first_voters.contains(&id) {
+            } else if initial_voters.contains(&id) {
                 Status::New
             } else {
                 Status::Recovering
@@ -135,9 +138,9 @@ impl<S: Participant> Admission<S> {
         });
         let mut admission = Self {
             id,
-            first_voters: first_voters.into(),
+            initial_voters: initial_voters.into(),
             state,
-            bootstrap: Bootstrap::new(first_voters.len(), interval),
+            bootstrap: Bootstrap::new(initial_voters.len(), interval),
             roll_call: RollCall::new(interval),
             uninformed_founders: BTreeSet::new(),
             responses: BTreeMap::new(),
@@ -198,8 +201,9 @@ impl<S: Participant> Admission<S> {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
                 server.step(now, from, packet);
             }
-            // The candidate's log is behind this server's `floor`. Deliver the pre-vote if this server has caught up:
-            // the server will reject it anyway, and the candidate may need the information in the reply.
+            // The candidate's log is behind `floor.log`, the minimum that this server has required of candidates since
+            // it lost its disk. Deliver the pre-vote if this server's own log has reached that minimum. The server will
+            // then reject the pre-vote by itself, and the candidate may need the information in the reply.
             (Status::Member { floor, .. }, Purpose::PreVote(_))
                 if server.report().log >= floor.log =>
             {
@@ -246,7 +250,7 @@ impl<S: Participant> Admission<S> {
             let disk = self.state.disk;
             let recipients = self
                 .roll_call
-                .take_due_recipients(self.now, &self.first_voters);
+                .take_due_recipients(self.now, &self.initial_voters);
             let others = recipients.into_iter().filter(|server| *server != self.id);
             notes.extend(others.map(|server| (server, Note::RollCall { disk })));
         }
@@ -259,8 +263,8 @@ impl<S: Participant> Admission<S> {
         outbound
     }
 
-    /// Returns the messages that may be sent, with their notes. Unlike [`output`](Self::output), this adds no
-    /// messages that must wait for the disk.
+    /// Returns the server's messages that may be sent, with their notes. Unlike [`output`](Self::output), this method
+    /// adds no roll calls or responses, because those must wait until the admission state is durable.
     pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let to_outbound = |(to, packet): (NodeId, S::Packet)| {
             let note = match &self.state.status {
@@ -272,8 +276,8 @@ impl<S: Participant> Admission<S> {
                 Status::Recovering => return None,
                 Status::Member { founders, floor } => {
                     let purpose = S::purpose(&packet);
-                    // Pre-votes always pass, because a server needs them to learn of its removal and to wake an idle
-                    // Raft group whose timers are suspended.
+                    // Pre-votes always pass. A server needs them to learn that it has been removed from the cluster,
+                    // and to wake peers that have suspended their timers because the cluster was idle.
                     if !floor.allows(purpose) && !matches!(purpose, Purpose::PreVote(_)) {
                         return None;
                     }
@@ -294,7 +298,7 @@ impl<S: Participant> Admission<S> {
                 seen,
                 uptime_ms,
             }) => {
-                if self.state.status == Status::New && self.first_voters.contains(from) {
+                if self.state.status == Status::New && self.initial_voters.contains(from) {
                     self.bootstrap.record_disk(from, disk);
                     if seen == Some(own_disk) {
                         self.bootstrap.record_empty_report(
@@ -321,6 +325,7 @@ impl<S: Participant> Admission<S> {
                     self.roll_call.record_response(from, report);
                 }
             }
+            // The sender has been admitted, so the cluster already exists.
             Some(Note::Founders(_)) | None => {
                 self.begin_recovery();
                 self.uninformed_founders.remove(from);
@@ -336,8 +341,8 @@ impl<S: Participant> Admission<S> {
             }
             Status::Member { floor, .. } => {
                 let mut report = server.report();
-                // Report at least `floor.log`, because this server may have lost its own disk and may not have caught
-                // up yet.
+                // Report at least `floor.log`, the log end that this server learned in its own recovery. This server
+                // may have lost its disk too, and may not have caught up yet.
                 report.log = report.log.max(floor.log);
                 Some(report)
             }
@@ -370,7 +375,7 @@ impl<S: Participant> Admission<S> {
     fn try_finish_recovery(&mut self, server: &mut S) {
         let Some((term, floor)) =
             self.roll_call
-                .rejoin_conditions(self.now, &self.id, &self.first_voters)
+                .rejoin_conditions(self.now, &self.id, &self.initial_voters)
         else {
             return;
         };

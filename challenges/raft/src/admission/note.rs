@@ -1,8 +1,9 @@
-//! The messages of the admission protocol. They are piggybacked on the server's own messages.
+//! The messages of the admission protocol, which decides when a server with an empty disk may vote and acknowledge
+//! entries. These messages are piggybacked on the server's own messages.
 
 use serde::{Deserialize, Serialize};
 
-use super::standing::{DiskId, Founders, LogEnd};
+use super::state::{DiskId, Founders, LogEnd};
 use crate::message::{Term, Voters};
 
 /// Admission data attached to a message. A message without a note comes from a server that has been admitted.
@@ -22,7 +23,7 @@ pub enum Note {
     },
     /// Lists the servers that bootstrapped the cluster.
     Founders(Founders),
-    /// Requests a [`Report`]. The sender's disk is empty, but the cluster already exists.
+    /// A *roll call*, which requests a [`Report`]. The sender's disk is empty, but the cluster already exists.
     RollCall {
         /// The sender's disk.
         disk: DiskId,
@@ -31,7 +32,7 @@ pub enum Note {
     Present {
         /// The disk ID of the server that sent the roll call.
         caller: DiskId,
-        /// The sender's state, or `None` if it has not been admitted either.
+        /// The sender's state, or `None` if the sender has not been admitted either.
         report: Option<Report>,
     },
 }

@@ -94,9 +94,9 @@ impl Disk for FileDisk {
     fn synced_length(&self) -> io::Result<u64> {
         match self.dir.synced_length()? {
             Some(length) => Ok(length),
-            // Without `raft.synced`, the log may still begin with a snapshot, which was synced before it
-            // replaced the old log. Counting the first byte as synced makes recovery require the whole first
-            // frame.
+            // Without the file `raft.synced`, the synced length is unknown. But the log's first frame (checksummed
+            // write) may be a snapshot, which was synced before it replaced the old log. Report the first byte as
+            // synced, so that recovery rejects a damaged first frame instead of truncating it as a torn write.
             None => Ok(self.file.metadata()?.len().min(1)),
         }
     }

@@ -117,8 +117,9 @@ impl Disk for MemoryDisk {
         Ok(self.contents.borrow().durable_bytes.clone())
     }
 
-    /// Counts only the bytes that [`replace`](Self::replace) wrote and [`Disks::damage`] did not remove. A
-    /// test can therefore still simulate a torn write by truncating the disk, and a lost disk by clearing it.
+    /// Counts only the bytes that [`replace`](Self::replace) wrote, and never more than the disk currently holds.
+    /// Appended bytes do not count, even after a sync. With [`Disks::damage`], a test can therefore simulate a torn
+    /// write by truncating the disk, and a lost disk by clearing it.
     fn synced_length(&self) -> io::Result<u64> {
         let contents = self.contents.borrow();
         Ok(contents.replaced_bytes.min(contents.durable_bytes.len()) as u64)

@@ -65,8 +65,9 @@ impl NodeDir {
         }
     }
 
-    /// Records that the first `length` bytes of the log are durable. A power loss may restore the previous
-    /// value, so `length` must not be less than that value.
+    /// Records that the first `length` bytes of the log are durable, without syncing `raft.synced`. A power loss may
+    /// restore the previous value, which must then still be a lower bound. `length` must therefore not be less than
+    /// that value.
     pub(super) fn raise_synced_length(&self, length: u64) -> io::Result<()> {
         self.write_synced_length(length).map(drop)
     }

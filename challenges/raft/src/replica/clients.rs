@@ -16,9 +16,8 @@ use crate::message::{Command, Index, ReadId, Term};
 use crate::server::Raft;
 use crate::session::{Sessions, Stamped};
 
-/// The number of read IDs reserved for each boot, so that a late reply from an earlier boot matches no
-/// current read. The ranges start at the disk's random ID, because the boot count restarts at 1 on a new
-/// disk.
+/// The number of read IDs reserved for each boot (start) of the node, so that a late reply from an earlier boot matches
+/// no current read. The ranges are offset by the disk's random ID, because the boot count restarts at 1 on a new disk.
 const READ_IDS_PER_BOOT: u64 = 1 << 32;
 
 /// The leader to which a request was sent, and the send time.
@@ -43,8 +42,8 @@ impl Attempt {
 
 /// Pending commands from this node's clients.
 pub(super) struct PendingCommands<M: StateMachine> {
-    /// The name of this node's session, which includes the ID of its disk.
-    node: NodeId,
+    /// The name under which this node's commands are deduplicated: the node's ID and the ID of its disk.
+    session_name: NodeId,
     boot: u64,
     last_sequence: u64,
     /// The pending commands, by sequence number.
@@ -60,9 +59,9 @@ struct PendingCommand<M: StateMachine> {
 impl<M: StateMachine> PendingCommands<M> {
     pub(super) fn new(node: &str, disk: DiskId, boot: u64) -> Self {
         Self {
-            // The boot count restarts at 1 on a new disk. Without the disk ID, command IDs would be reused after a disk
-            // loss.
-            node: format!("{node}@{disk}").into(),
+            // The boot count restarts at 1 on a new disk. Without the disk ID, a command's stamp (name, boot and
+            // sequence number) could be reused after a disk loss.
+            session_name: format!("{node}@{disk}").into(),
             boot,
             last_sequence: 0,
             pending: BTreeMap::new(),
@@ -78,7 +77,7 @@ impl<M: StateMachine> PendingCommands<M> {
         let sequence = self.last_sequence + 1;
         self.last_sequence = sequence;
         let oldest = self.pending.keys().next().map_or(sequence, |first| *first);
-        let stamped = Stamped::new(&self.node, self.boot, sequence, oldest, command);
+        let stamped = Stamped::new(&self.session_name, self.boot, sequence, oldest, command);
         let (client, receiver) = oneshot::channel();
         let pending_command = PendingCommand {
             stamped: Rc::new(stamped),
@@ -89,8 +88,8 @@ impl<M: StateMachine> PendingCommands<M> {
         (sequence, receiver)
     }
 
-    /// Stops waiting for a command and returns the error for its client. The error is definite only if the command was
-    /// never submitted to a leader.
+    /// Stops waiting for a command and returns the error for its client. If the command was never submitted to a
+    /// leader, the error is definite. Otherwise the command may still be committed, so the error is a timeout.
     pub(super) fn abandon(&mut self, sequence: u64) -> Error {
         match self.pending.remove(&sequence) {
             Some(PendingCommand { attempt: None, .. }) => {
@@ -152,7 +151,7 @@ impl<M: StateMachine> PendingCommands<M> {
 
     /// Replies to the client of a command, if this node accepted the command during the current boot.
     pub(super) fn complete(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
-        let is_own_command = *stamped.node == *self.node && stamped.boot == self.boot;
+        let is_own_command = *stamped.node == *self.session_name && stamped.boot == self.boot;
         let command = is_own_command.then(|| self.pending.remove(&stamped.sequence));
         if let Some(command) = command.flatten() {
             // The client may have given up.
@@ -160,9 +159,10 @@ impl<M: StateMachine> PendingCommands<M> {
         }
     }
 
-    /// Replies to the clients whose commands are covered by a newly installed snapshot.
+    /// Replies to the clients whose commands are covered by a newly installed snapshot. This node never applies those
+    /// entries itself, so it takes their outputs from the snapshot's `sessions`.
     pub(super) fn complete_from_sessions(&mut self, sessions: &Sessions<M::Output>) {
-        let output_of = |sequence: u64| sessions.outcome(&self.node, self.boot, sequence);
+        let output_of = |sequence: u64| sessions.outcome(&self.session_name, self.boot, sequence);
         let completed: Vec<_> = self
             .pending
             .keys()
@@ -183,8 +183,9 @@ impl<M: StateMachine> PendingCommands<M> {
 
 /// Pending reads of this node's clients.
 pub(super) struct PendingReads {
-    /// Reads for which no read index has been requested yet.
+    /// Reads that are not in a batch yet. The next call of `submit` puts them into one.
     queued: Vec<oneshot::Sender<()>>,
+    /// Batches that wait for their read index, or for the log to be applied up to that index.
     pending: BTreeMap<ReadId, ReadBatch>,
     last_id: ReadId,
 }
@@ -206,7 +207,7 @@ impl PendingReads {
         }
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(super) fn queued_count(&self) -> usize {
         self.queued.len()
     }
 

@@ -34,8 +34,8 @@ use crate::server::{Config, Output, Raft};
 use crate::session::Stamped;
 use crate::wal::{Recovered, Wal};
 
-/// The limit on the combined number of pending commands and reads queued for the next batch. Further requests fail as
-/// temporarily unavailable.
+/// The limit on the sum of two numbers: the pending commands, and the reads that are queued for the next batch. Further
+/// requests fail as temporarily unavailable.
 const MAX_PENDING_REQUESTS: usize = 10_000;
 
 /// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
@@ -93,6 +93,7 @@ impl Options {
 /// A Raft server and its state machine.
 pub struct Replica<M: StateMachine> {
     state: RefCell<State<M>>,
+    /// The write-ahead log, until `run` takes it.
     wal: Cell<Option<Wal>>,
     /// Notified when a request or a message has arrived.
     input_arrived: Notify,
@@ -102,6 +103,7 @@ pub struct Replica<M: StateMachine> {
 
 struct State<M: StateMachine> {
     raft: Raft<LogCommand<M>>,
+    /// The admission filter, which keeps a server with an empty disk from voting until that is safe.
     admission: Admission<Raft<LogCommand<M>>>,
     replicated_state: ReplicatedState<M>,
     commands: PendingCommands<M>,
@@ -135,6 +137,7 @@ impl<M: StateMachine> Replica<M> {
             seed,
             persistent,
         );
+        // The log stores one admission state per Raft group. A replica has a single group, number 0.
         let admission = raft.admission(wal.admission_state(0).cloned(), seed);
         let disk = admission.state().disk;
         let state = State {
@@ -247,6 +250,7 @@ impl<M: StateMachine> Replica<M> {
                 let describe = |entry: &LogCommand<M>| M::describe(&entry.command);
                 self.state.borrow().raft.display_state(describe)
             });
+            // Postpone compaction while a follower is catching up, until the log reaches its hard limit.
             if wal.should_compact() && (wal.must_compact() || !self.has_lagging_follower()) {
                 let records = self.state.borrow_mut().compact()?;
                 self.await_write(cx, wal.rewrite(records)).await?;
@@ -340,13 +344,14 @@ impl<M: StateMachine> State<M> {
         if let Some(failure) = &self.failure {
             return Err(Error::temporarily_unavailable(failure.clone()));
         }
-        if self.commands.len() + self.reads.len() >= MAX_PENDING_REQUESTS {
+        if self.commands.len() + self.reads.queued_count() >= MAX_PENDING_REQUESTS {
             return Err(Error::temporarily_unavailable("too many requests at once"));
         }
         Ok(self)
     }
 
-    /// Adds an explanation to a timeout error if this server has not been admitted because its disk is empty.
+    /// Returns `error`. If this server is blocked because it started with an empty disk, appends the reason to the
+    /// error's text.
     fn add_admission_context(&self, mut error: Error) -> Error {
         if let Some(reason) = self.admission.blocked_reason() {
             error.text = format!("{}: {reason}", error.text);

@@ -8,7 +8,8 @@ use super::{LogCommand, StateMachine};
 use crate::message::Index;
 use crate::session::Sessions;
 
-/// A state machine and its client sessions. Both are determined by the log.
+/// A state machine and its client sessions, which record the executed commands for deduplication. Both are determined
+/// by the log.
 #[derive(Serialize, Deserialize)]
 #[serde(bound = "")]
 pub(super) struct ReplicatedState<M: StateMachine> {
@@ -42,8 +43,8 @@ impl<M: StateMachine> ReplicatedState<M> {
         &self.sessions
     }
 
-    /// Applies the next log entry and returns the output of its command. Returns `None` if the entry has no
-    /// command, or if the command is a duplicate or has been abandoned.
+    /// Applies the next log entry and returns the output of its command. Returns `None` if the entry has no command, if
+    /// the command is a duplicate, or if the node that submitted the command has stopped waiting for it.
     pub(super) fn apply(
         &mut self,
         index: Index,

@@ -46,7 +46,7 @@ impl<C: Command> Raft<C> {
         self.role = Role::Candidate(candidate);
         let peers = self.peers.clone();
         self.request_pre_votes(&peers);
-        self.count_pre_votes();
+        self.start_election_if_pre_vote_won();
     }
 
     /// Requests a pre-vote from each of `servers` that has not been asked since the last election timeout.
@@ -83,9 +83,10 @@ impl<C: Command> Raft<C> {
         self.notify_removed_server(from);
     }
 
-    /// Counts a pre-vote. If the reply contains a configuration, the candidate also requests pre-votes from that
-    /// configuration's voters. A server that missed its own removal can thus reach the leader, and is then
-    /// [notified](Self::notify_removed_server) of the removal.
+    /// Counts a pre-vote. A reply contains `voters`, the sender's configuration, only if that configuration does not
+    /// include this server. The candidate then also requests pre-votes from those voters. A server that missed its own
+    /// removal from the cluster can thus reach the leader, and is then [notified](Self::notify_removed_server) of the
+    /// removal.
     pub(super) fn handle_pre_vote_reply(
         &mut self,
         from: &NodeId,
@@ -95,12 +96,12 @@ impl<C: Command> Raft<C> {
         self.request_pre_votes(voters.as_deref().unwrap_or_default());
         if granted && let Role::Candidate(candidate) = &mut self.role {
             candidate.pre_votes.insert(from.clone());
-            self.count_pre_votes();
+            self.start_election_if_pre_vote_won();
         }
     }
 
     /// Starts an election once a majority has granted the pre-vote (Figure 2, candidates rule 1).
-    fn count_pre_votes(&mut self) {
+    fn start_election_if_pre_vote_won(&mut self) {
         match &self.role {
             Role::Candidate(candidate)
                 if self.count_voters(&candidate.pre_votes) >= self.majority() => {}
@@ -124,7 +125,7 @@ impl<C: Command> Raft<C> {
             };
             self.send(&peer, request);
         }
-        self.count_votes();
+        self.become_leader_if_elected();
     }
 
     /// Handles RequestVote (Figure 2, receiver's rule 2). A server grants one vote per term, and only to a
@@ -148,22 +149,22 @@ impl<C: Command> Raft<C> {
         self.send(from, Rpc::RequestVoteReply { vote_granted });
     }
 
-    /// Counts a vote, unless this server has not requested votes since it became a candidate. A leader that resigned or
-    /// restarted may receive late duplicates of the votes that elected it. Those duplicates must not reelect the server
-    /// in the same term, because the server would then mistake late replies to its old heartbeats for confirmations of
-    /// new reads.
+    /// Counts a vote, but only if this server has requested votes since it last became a candidate. A leader that
+    /// resigned or restarted may receive late duplicates of the votes that elected it. Those duplicates must not
+    /// reelect the server in the same term, because the server would then mistake late replies to its old heartbeats
+    /// for confirmations of new reads.
     pub(super) fn handle_request_vote_reply(&mut self, from: &NodeId, vote_granted: bool) {
         match &mut self.role {
             Role::Candidate(candidate) if vote_granted && candidate.votes.contains(&self.id) => {
                 candidate.votes.insert(from.clone());
-                self.count_votes();
+                self.become_leader_if_elected();
             }
             _ => {}
         }
     }
 
     /// Becomes the leader once a majority has voted for this server (Figure 2, candidates rule 2).
-    fn count_votes(&mut self) {
+    fn become_leader_if_elected(&mut self) {
         match &self.role {
             Role::Candidate(candidate)
                 if self.count_voters(&candidate.votes) >= self.majority() =>
@@ -183,12 +184,13 @@ impl<C: Command> Raft<C> {
     /// Becomes the leader and appends a no-op entry. A leader learns which entries are committed only by
     /// committing an entry of its own term (§8).
     fn become_leader(&mut self) {
-        // Allow extra time for each follower's first reply, which may be late on a slow network.
+        // Allow extra time for each follower's first reply, which may be late on a slow network. A `last_heard_at` in
+        // the future postpones the timeout in `check_quorum`.
         let last_heard_at = self.now + self.config.election_timeout.end * 3;
         let next_index = self.log().last_index() + 1;
         self.role = Role::Leader(Leader::new(&self.peers, next_index, last_heard_at));
         self.leader_id = Some(self.id.clone());
-        self.append(None);
+        self.append_command(None);
     }
 
     /// Becomes a follower with no known leader, in the current term or a later one.

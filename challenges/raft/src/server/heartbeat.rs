@@ -1,10 +1,12 @@
 //! Sends heartbeats and their replies while the disk is busy.
 //!
-//! All other messages wait until the records of their output are durable. If heartbeats waited too, an fsync
-//! that takes longer than an election timeout would depose a leader. A heartbeat needs no new records, so the
-//! driver sends it during the write. Such a heartbeat refers only to entries that the follower has
-//! acknowledged or that a snapshot includes. The reply acknowledges only entries that are already durable.
-//! Neither message is sent until the current term is durable.
+//! The *driver*, the code that performs a server's I/O, repeatedly takes the server's *output* and writes the output's
+//! records to disk. All other messages wait until that write is durable. If heartbeats waited too, an fsync that takes
+//! longer than an election timeout would depose a leader.
+//!
+//! A heartbeat needs no new records, so the driver sends it during the write. Such a heartbeat refers only to entries
+//! that the follower has acknowledged or that a snapshot includes. The reply acknowledges only entries that are already
+//! durable. Neither message is sent until the current term is durable.
 //!
 //! A leader whose disk hangs cannot commit anything, so it must be replaced. Such a leader stops sending heartbeats
 //! after [`slow_write_limit`](super::Config::slow_write_limit).
@@ -75,6 +77,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Replies to an AppendEntries request. The reply is sent immediately if it depends only on durable state.
+    /// Otherwise it is delayed until the next output has been written.
     pub(super) fn reply_to_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
         let is_durable = match outcome {
             Appended::Matched(index) => {
@@ -139,6 +142,7 @@ impl<C: Command> Raft<C> {
         self.durable_state.term == self.current_term()
     }
 
+    /// Returns the time after which the current write counts as hung, so that no more messages are sent during it.
     fn write_deadline(&self) -> Duration {
         self.last_output_at + self.config.slow_write_limit
     }

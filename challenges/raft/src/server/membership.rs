@@ -1,16 +1,16 @@
 //! Cluster membership changes. Section numbers in this file refer to chapter 4 of Ongaro's dissertation.
 //!
-//! A configuration is a log entry. It takes effect on a server as soon as the server stores it, even before
-//! it is committed. Consecutive configurations differ by a single server, so their majorities always overlap
-//! (§4.1). Three rules keep changes safe:
+//! A *configuration* is the set of voting servers, and is stored as a log entry. It takes effect on a server as soon as
+//! the server stores it, even before it is committed. Consecutive configurations differ by a single server, so their
+//! majorities always overlap (§4.1). Three rules keep changes safe:
 //!
 //! - A leader appends a configuration only after the previous one is committed, and after the leader has committed an
 //!   entry of its own term. Without the second condition, two leaders could each change the same configuration in a
 //!   different way (Ongaro, "Bug in single-server membership changes", raft-dev, July 2015).
 //! - A server handles requests from any sender, because the server may be a voter in a configuration that it has not
 //!   received yet. Only replies from voters are counted.
-//! - A server that is not a voter starts no elections, unless its own removal is still uncommitted. Until the removal
-//!   is committed, the other servers may be unable to elect a leader without that server (§4.2.2).
+//! - Only voters start elections, with one exception: a removed server may still start one while its removal is
+//!   uncommitted. Until then, the other servers may be unable to elect a leader without that server (§4.2.2).
 //!
 //! A new server first catches up as a *learner*, which stores the log and does not vote (§4.2.1). A leader that removes
 //! itself keeps leading until the removal is committed (§4.2.2). A removed server cannot disrupt the others, because
@@ -86,7 +86,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns whether the learner has caught up, which means that its last round of replication took less than an
+    /// Returns whether the learner is responsive and has caught up. The learner catches up in *rounds*, each of which
+    /// replicates the entries that existed when the round began. It has caught up if its last round took less than an
     /// election timeout. Such a learner can become a voter without delaying commits for long (§4.2.1).
     pub fn is_learner_caught_up(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
@@ -147,9 +148,9 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the time since the leader last heard from a voter or the learner. A new leader allows a grace
-    /// period for the first reply. Returns `None` if this server is not the leader or does not replicate to
-    /// `id`.
+    /// Returns the time since the leader last heard from `id`, a voter or the learner. A new leader allows a grace
+    /// period for the first reply, during which the result is zero. Returns `None` if this server is not the leader or
+    /// does not replicate to `id`.
     pub fn time_since_last_reply(&self, id: &NodeId) -> Option<Duration> {
         match &self.role {
             Role::Leader(leader) => {
@@ -194,7 +195,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Returns whether the servers `a` and `b` together form a majority.
-    pub(super) fn form_majority(&self, a: &NodeId, b: &NodeId) -> bool {
+    pub(super) fn are_majority(&self, a: &NodeId, b: &NodeId) -> bool {
         self.majority() == 2 && self.is_voter(a) && self.is_voter(b)
     }
 
@@ -210,7 +211,7 @@ impl<C: Command> Raft<C> {
                 .persistent
                 .configuration_at(self.configuration_index - 1);
             let voters =
-                previous.map_or_else(|| Rc::clone(&self.first_voters), |(_, voters)| voters);
+                previous.map_or_else(|| Rc::clone(&self.initial_voters), |(_, voters)| voters);
             voters.contains(&self.id)
         };
         self.is_member() || !self.is_configuration_committed() && was_voter()
@@ -230,7 +231,7 @@ impl<C: Command> Raft<C> {
     /// Adopts the last configuration in the log.
     pub(super) fn adopt_configuration(&mut self) {
         let latest = self.persistent.configuration_at(Index::MAX);
-        let (index, voters) = latest.unwrap_or_else(|| (0, Rc::clone(&self.first_voters)));
+        let (index, voters) = latest.unwrap_or_else(|| (0, Rc::clone(&self.initial_voters)));
         self.configuration_index = index;
         let peers = voters.iter().filter(|voter| **voter != self.id);
         self.peers = peers.cloned().collect();
@@ -261,7 +262,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Replicates the log to a removed server that requested a pre-vote, so that it learns of its removal.
+    /// Starts replicating the log to `id`, which has requested a pre-vote, so that `id` learns of its removal. Does
+    /// nothing if `id` is a voter or this server is not the leader.
     pub(super) fn notify_removed_server(&mut self, id: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         if self.is_voter(id) {

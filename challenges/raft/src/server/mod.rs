@@ -18,7 +18,7 @@
 //! | `snapshot` | log compaction (§7) |
 //! | `reads` | reads without log entries (§8) |
 //! | `membership` | membership changes (dissertation, chapter 4) |
-//! | `quiet` | suspending the timers of an idle group |
+//! | `quiet` | suspending the timers of an idle cluster |
 //! | `participant` | the interface to module `admission`, which handles lost disks |
 //! | `state` | the state reported for visualization |
 
@@ -70,8 +70,8 @@ pub struct Config {
     /// How long a server keeps sending heartbeats and heartbeat replies during a single disk write. A leader
     /// whose write takes longer is replaced.
     pub slow_write_limit: Duration,
-    /// True if snapshots refer to local files, which other servers cannot read. The driver must then provide
-    /// the data to send. See [`Raft::snapshot_to_provide`].
+    /// True if snapshots refer to local files, which other servers cannot read. For a follower that needs the snapshot,
+    /// the driver must then provide the data in a form that can be sent. See [`Raft::snapshot_to_provide`].
     pub local_snapshots: bool,
 }
 
@@ -100,7 +100,7 @@ pub struct Output<C> {
     pub snapshot: Option<Snapshot>,
     /// Newly committed entries for the state machine to apply, in order.
     pub committed: Vec<Entry<C>>,
-    /// Reads that may be served once everything up to the index is applied.
+    /// Confirmed reads, each with its read index. A read may be served once the log is applied up to that index.
     pub reads: Vec<(ReadId, Index)>,
 }
 
@@ -124,7 +124,7 @@ pub struct NotLeader(pub Option<NodeId>);
 pub struct Raft<C> {
     id: NodeId,
     /// The initial configuration, which applies until the log contains another.
-    first_voters: Voters,
+    initial_voters: Voters,
     /// The current configuration, which is the last one in the log.
     voters: Voters,
     /// The index of the current configuration's entry, or 0 for the initial configuration.
@@ -146,7 +146,7 @@ pub struct Raft<C> {
     role: Role,
     /// The leader of the current term, once a message from it has arrived.
     leader_id: Option<NodeId>,
-    /// Index up to which the log is known to be identical to the current leader's log.
+    /// On a follower, the index up to which the log is known to be identical to the current leader's log.
     matched_index: Index,
     /// Time of the last message from the leader.
     last_leader_contact_at: Option<Duration>,
@@ -159,7 +159,7 @@ pub struct Raft<C> {
     output: Output<C>,
     /// Messages that may be sent while the last output is being written.
     during_write_outbox: Vec<(NodeId, Packet<C>)>,
-    /// Sender and round of the last AppendEntries request whose reply is deferred until the next output.
+    /// The sender and the round number of the last AppendEntries request whose reply is deferred until the next output.
     delayed_reply: Option<(NodeId, u64)>,
     /// Time of the last call of [`output`](Self::output).
     last_output_at: Duration,
@@ -176,12 +176,12 @@ enum Role {
 }
 
 impl<C: Command> Raft<C> {
-    /// Creates a server from the state on its disk. `first_voters` is the cluster's initial configuration. The voters
+    /// Creates a server from the state on its disk. `initial_voters` is the cluster's initial configuration. The voters
     /// must be in the same order on every server, including servers that join later. `seed` must differ between
     /// servers.
     pub fn new(
         id: NodeId,
-        first_voters: &[NodeId],
+        initial_voters: &[NodeId],
         config: Config,
         seed: u64,
         persistent: Persistent<C>,
@@ -189,8 +189,8 @@ impl<C: Command> Raft<C> {
         let is_new = persistent.current_term == 0;
         let last_included_index = persistent.log.last_included_index();
         let mut raft = Self {
-            first_voters: first_voters.into(),
-            voters: first_voters.into(),
+            initial_voters: initial_voters.into(),
+            voters: initial_voters.into(),
             configuration_index: 0,
             peers: Vec::new(),
             rng: ChaCha8Rng::seed_from_u64(seed),
@@ -217,7 +217,7 @@ impl<C: Command> Raft<C> {
         raft.adopt_configuration();
         raft.output.snapshot = raft.persistent.snapshot.clone();
         raft.reset_election_deadline();
-        if is_new && first_voters.first() == Some(&raft.id) {
+        if is_new && initial_voters.first() == Some(&raft.id) {
             // A new cluster has no leader to disrupt, so its first server need not wait for the full election timeout.
             raft.election_deadline = raft.config.election_timeout.start / 2;
         }

@@ -1,4 +1,5 @@
-//! Connects a Raft server to [`Admission`].
+//! Connects a Raft server to [`Admission`], the filter that decides when a server with an empty disk may vote and
+//! acknowledge entries.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -15,7 +16,7 @@ impl<C: Command> Raft<C> {
         // The heartbeat interval is about the maximum network latency, so twice that interval is one round trip.
         let interval = 2 * self.config.heartbeat_interval;
         let id = self.id.clone();
-        Admission::new(self, id, &self.first_voters, stored_state, seed, interval)
+        Admission::new(self, id, &self.initial_voters, stored_state, seed, interval)
     }
 }
 
@@ -59,6 +60,7 @@ impl<C: Command> Participant for Raft<C> {
         }
     }
 
+    /// Returns a message that has no effect on its receiver. The message only transports admission data.
     fn carrier() -> Packet<C> {
         let rpc = Rpc::PreVoteReply {
             granted: false,

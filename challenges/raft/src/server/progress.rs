@@ -12,27 +12,29 @@ use crate::message::Index;
 /// Volatile state on leaders.
 #[derive(Debug, Default)]
 pub(super) struct Leader {
-    /// The servers that receive the log: all other voters, the learner, and removed servers that have yet to
-    /// learn of their removal.
+    /// The servers that receive the log: all other voters, the [`Learner`], and removed servers that have yet to learn
+    /// of their removal.
     pub(super) followers: BTreeMap<NodeId, Progress>,
     pub(super) learner: Option<Learner>,
-    /// Number of the latest round of AppendEntries requests.
+    /// The number of the latest *round* of AppendEntries requests. The leader begins a new round to confirm its
+    /// leadership for reads, and followers echo the number in their replies.
     pub(super) round: u64,
     pub(super) reads: VecDeque<PendingRead>,
     /// Maps the index of each forwarded, uncommitted entry to the follower that forwarded it.
     pub(super) forwarders: BTreeMap<Index, NodeId>,
-    /// Time of the last heartbeats that were sent during a write.
+    /// The time of the last heartbeats that were sent during a disk write.
     pub(super) last_heartbeat_at: Duration,
 }
 
-/// A non-voting server that is catching up in order to become a voter.
+/// A non-voting server that is catching up in order to become a voter. It catches up in rounds of its own, which are
+/// unrelated to `Leader::round`. Each catch-up round replicates the entries that existed when it began.
 #[derive(Debug)]
 pub(super) struct Learner {
     pub(super) id: NodeId,
     /// The index of the last entry when the current catch-up round began.
     pub(super) round_end_index: Index,
     pub(super) round_started_at: Duration,
-    /// True if the last round took less than an election timeout.
+    /// True if the last catch-up round took less than an election timeout.
     pub(super) is_caught_up: bool,
 }
 
@@ -52,9 +54,9 @@ pub(super) struct Progress {
     pub(super) sent_at: Option<Duration>,
     /// The time of the last reply.
     pub(super) last_heard_at: Duration,
-    /// The latest round that the follower has acknowledged.
+    /// The latest `Leader::round` that the follower has acknowledged.
     pub(super) acked_round: u64,
-    /// The latest round that was sent to the follower.
+    /// The latest `Leader::round` that was sent to the follower.
     pub(super) sent_round: u64,
     /// True if the follower must be sent the new commit index, for example because an entry that it forwarded
     /// has been committed.

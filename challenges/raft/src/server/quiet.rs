@@ -1,10 +1,11 @@
 //! Lets idle Raft groups suspend their timers.
 //!
-//! A driver that runs many groups may stop calling [`tick`](Raft::tick) and [`output`](Raft::output) for a group while
-//! all servers in the group are [quiet](Raft::is_quiet), that is, idle and in sync. Such a group sends no heartbeats
-//! and holds no elections. Suspension affects only timers, so it cannot violate safety. Before the driver ticks a
-//! server again, the driver must [resume](Raft::resume) the server, so that the elapsed time triggers neither an
-//! election nor the leader's resignation.
+//! The *driver* is the code that performs a server's I/O. A driver that runs many groups may stop calling
+//! [`tick`](Raft::tick) and [`output`](Raft::output) for a group while all servers in the group are
+//! [quiet](Raft::is_quiet), that is, idle and in sync. Such a group sends no heartbeats and holds no elections.
+//! Suspension affects only timers, so it cannot violate safety. Before the driver ticks a server again, the driver must
+//! [resume](Raft::resume) the server, so that the elapsed time triggers neither an election nor the leader's
+//! resignation.
 
 use std::time::Duration;
 

@@ -67,8 +67,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Handles the leader's reply, which implies that everything up to `index` is committed. This server's
-    /// log is known to match the leader's only up to `matched_index`.
+    /// Handles the leader's reply, which implies that everything up to `index` is committed. This server commits no
+    /// further than `matched_index`, because its log is known to match the leader's only that far.
     pub(super) fn handle_read_index_reply(&mut self, id: ReadId, index: Index) {
         if !self.is_leader() {
             self.commit_to(index.min(self.matched_index));
@@ -76,11 +76,11 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Begins a confirmation round for reads that arrived since the previous round, unless the leader and the
-    /// requesting follower are already a majority.
+    /// Begins a confirmation round for the reads that arrived since the previous round. No round is needed if, for each
+    /// of those reads, the leader and the requesting follower are already a majority.
     pub(super) fn begin_round_for_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
-        let (majority, leader_votes) = (self.majority(), usize::from(self.is_member()));
+        let (majority, own_confirmations) = (self.majority(), usize::from(self.is_member()));
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
@@ -89,7 +89,7 @@ impl<C: Command> Raft<C> {
         for read in leader.reads.iter_mut().filter(|read| read.round.is_none()) {
             read.round = Some(next_round);
             let requester_is_voter = read.from.as_ref().is_some_and(|id| voters.contains(id));
-            needs_round |= leader_votes + usize::from(requester_is_voter) < majority;
+            needs_round |= own_confirmations + usize::from(requester_is_voter) < majority;
         }
         if needs_round {
             leader.round = next_round;
@@ -99,7 +99,7 @@ impl<C: Command> Raft<C> {
     /// Answers the reads that a majority has confirmed and whose index is committed.
     pub(super) fn release_confirmed_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
-        let (majority, leader_votes) = (self.majority(), usize::from(self.is_member()));
+        let (majority, own_confirmations) = (self.majority(), usize::from(self.is_member()));
         let commit_index = self.commit_index;
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -115,7 +115,7 @@ impl<C: Command> Raft<C> {
                 let confirmations = leader.followers.iter();
                 let confirmations =
                     confirmations.filter(|(id, follower)| has_confirmed(id, follower.acked_round));
-                read.index <= commit_index && leader_votes + confirmations.count() >= majority
+                read.index <= commit_index && own_confirmations + confirmations.count() >= majority
             });
         leader.reads = waiting_reads;
         for PendingRead {

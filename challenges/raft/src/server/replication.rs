@@ -3,10 +3,16 @@
 //! The code follows the path of an entry. A client's command is appended to the leader's log, sent to the
 //! followers, stored by them, acknowledged, and committed.
 //!
-//! Messages are created when the driver takes the [`output`](Raft::output), so commands that arrived together
-//! are batched into one message per follower. Replication is pipelined: `next_index` advances as soon as
-//! entries are sent, and moves back when a follower reports a conflict. A lost message also shows up as a
-//! conflict.
+//! Messages are created when the *driver*, the code that performs the server's I/O, takes the [`output`](Raft::output).
+//! Commands that arrived together are therefore batched into one message per follower.
+//!
+//! Replication is pipelined: `next_index` advances as soon as entries are sent, and moves back when a follower reports
+//! a conflict. A lost message also shows up as a conflict, because the next message then leaves a gap in the follower's
+//! log. After a conflict the leader is *probing*: it sends one request at a time until it finds the last index at which
+//! the logs match.
+//!
+//! The leader tracks that index for each follower in `match_index`. A follower tracks the same index for its own log in
+//! `self.matched_index`.
 
 use glomers::NodeId;
 
@@ -26,7 +32,7 @@ impl<C: Command> Raft<C> {
         if !self.is_leader() {
             return Err(NotLeader(self.leader_id.clone()));
         }
-        Ok(self.append(Some(command)))
+        Ok(self.append_command(Some(command)))
     }
 
     /// Forwards client commands to the leader. The commands may be lost in transit.
@@ -43,20 +49,23 @@ impl<C: Command> Raft<C> {
             if !self.is_leader() {
                 return;
             }
-            let index = self.append(Some(command));
-            // In a small cluster, followers commit entries on their own. See `commit_with_leader`.
-            let follower_commits_locally = self.form_majority(&self.id, from);
+            let index = self.append_command(Some(command));
+            // In a cluster of two or three, the follower commits the entry on its own (see `commit_with_leader`).
+            // Otherwise remember the follower, so that it is notified as soon as the entry is committed.
+            let follower_commits_locally = self.are_majority(&self.id, from);
             if !follower_commits_locally && let Role::Leader(leader) = &mut self.role {
                 leader.forwarders.insert(index, from.clone());
             }
         }
     }
 
-    /// Appends an entry of the current term. A leader never removes or replaces entries (§5.3).
-    pub(super) fn append(&mut self, command: Option<C>) -> Index {
+    /// Appends an entry with `command`, or a no-op entry for `None`. Returns the entry's index.
+    pub(super) fn append_command(&mut self, command: Option<C>) -> Index {
         self.append_entry(command, None)
     }
 
+    /// Appends an entry of the current term, with a command, a new configuration or neither. Returns the entry's index.
+    /// A leader never removes or replaces entries (§5.3).
     pub(super) fn append_entry(&mut self, command: Option<C>, voters: Option<Voters>) -> Index {
         let (index, term) = (self.log().last_index() + 1, self.current_term());
         self.persist(Record::Entry(Entry {
@@ -223,7 +232,7 @@ impl<C: Command> Raft<C> {
     /// [`reads`](super::reads) takes this lag into account.
     fn commit_with_leader(&mut self) {
         let leader_id = self.leader_id.as_ref();
-        if leader_id.is_some_and(|leader| self.form_majority(leader, &self.id))
+        if leader_id.is_some_and(|leader| self.are_majority(leader, &self.id))
             && self.log().term_at(self.matched_index) == Some(self.current_term())
         {
             self.commit_to(self.matched_index);
@@ -259,36 +268,39 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Records the time of a reply. Returns the follower's progress, or `None` if this server is not the leader.
+    /// Records the time of a reply. Returns the follower's progress, or `None` if this server is not the leader or does
+    /// not replicate to `from`.
     pub(super) fn record_reply(&mut self, from: &NodeId) -> Option<&mut Progress> {
         let now = self.now;
         let Role::Leader(leader) = &mut self.role else {
             return None;
         };
         let follower = leader.followers.get_mut(from)?;
-        // The grace period at the start of a term ends with the first reply.
+        // A new leader sets `last_heard_at` to a future time, as a grace period. The first reply ends that period.
         follower.last_heard_at = now;
         Some(follower)
     }
 
-    /// Moves `next_index` back after a conflict (§5.3), past all entries of the conflicting term at
-    /// once.
+    /// Moves `next_index` back after a conflict (§5.3), past all entries of the conflicting term at once. The last
+    /// three parameters are the fields of [`Appended::Conflict`].
     fn rewind_next_index(
         &mut self,
         from: &NodeId,
         prev_log_index: Index,
-        term: Option<Term>,
-        index: Index,
+        conflict_term: Option<Term>,
+        conflict_index: Index,
     ) {
-        let last_of_conflicting_term = term.and_then(|term| self.log().last_index_of_term(term));
+        let last_of_conflicting_term =
+            conflict_term.and_then(|term| self.log().last_index_of_term(term));
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         let Some(follower) = leader.followers.get_mut(from) else {
             return;
         };
-        // If a follower reports a conflict at its last acknowledged entry, the follower may have lost its disk, so
-        // reset `match_index`. The reset is also safe if the rejection is merely late.
+        // A conflict at the follower's last acknowledged entry means that the follower may have lost its disk, so reset
+        // `match_index`. The conflict may instead be a late reply to an old request, but the reset is safe in that case
+        // too.
         if prev_log_index == follower.match_index && prev_log_index + 1 == follower.next_index {
             follower.match_index = 0;
         }
@@ -299,7 +311,7 @@ impl<C: Command> Raft<C> {
         if is_late {
             return;
         }
-        let next_index = last_of_conflicting_term.map_or(index, |last| last + 1);
+        let next_index = last_of_conflicting_term.map_or(conflict_index, |last| last + 1);
         follower.next_index = next_index.clamp(follower.match_index + 1, prev_log_index);
         follower.is_probing = true;
         follower.sent_at = None;
@@ -314,6 +326,7 @@ impl<C: Command> Raft<C> {
         };
         let match_index = |voter: &NodeId| match leader.followers.get(voter) {
             Some(follower) => follower.match_index,
+            // The only voter that is not a follower is this leader.
             None => self.log().last_index(),
         };
         let mut match_indices: Vec<Index> = self.voters.iter().map(match_index).collect();
@@ -330,7 +343,8 @@ impl<C: Command> Raft<C> {
             return;
         };
         if changes_configuration {
-            // A removed leader steps down before its next heartbeat, so announce the commit now.
+            // If the configuration removes this leader, the leader steps down before its next heartbeat. Announce the
+            // commit now.
             for follower in leader.followers.values_mut() {
                 follower.needs_commit_index = true;
             }

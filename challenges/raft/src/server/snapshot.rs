@@ -1,5 +1,9 @@
-//! Log compaction (§7). Each server takes its own snapshots. If a follower needs entries that the leader has
-//! discarded, the leader sends its snapshot in chunks (Figure 13).
+//! Log compaction (§7). Each server takes its own snapshots. If a follower needs entries that the leader has discarded,
+//! the leader sends its snapshot in chunks (Figure 13).
+//!
+//! The *driver* is the code that performs the server's I/O. It repeatedly takes the server's *output*, and writes the
+//! output's records to disk. A *local* snapshot refers to files that other servers cannot read, so the driver must
+//! *provide* its data in a form that can be sent.
 
 use std::rc::Rc;
 
@@ -26,10 +30,12 @@ impl<C: Command> Raft<C> {
     /// Replaces all entries up to `last_included_index` with a snapshot of the state machine. The driver calls this
     /// between two outputs, once the log has grown too large.
     ///
-    /// Returns the whole persistent state, which must replace the contents of the disk before the next output is taken.
-    /// That state includes any records that have not been output yet. Those records are removed from the next output,
-    /// so that nothing is written twice. An existing snapshot at the same index is replaced, because the new data may
-    /// refer to different local files ([`Config::local_snapshots`](super::Config)).
+    /// Returns the records of the whole persistent state, which must replace the contents of the disk before the next
+    /// output is taken. That state includes any records that have not been output yet. Those records are removed from
+    /// the next output, so that nothing is written twice.
+    ///
+    /// An existing snapshot at the same index is replaced, because the new data may refer to different local files
+    /// ([`Config::local_snapshots`](super::Config)).
     ///
     /// # Panics
     ///
@@ -88,9 +94,10 @@ impl<C: Command> Raft<C> {
         })
     }
 
-    /// Returns whether a responsive follower has not been sent all applied entries yet. If so, the driver
-    /// should postpone [`compact`](Self::compact). A new snapshot would restart the follower's transfer or
-    /// require another one, so under steady writes the follower would never catch up.
+    /// Returns whether a responsive follower has not been sent all applied entries yet. If so, the driver should
+    /// postpone [`compact`](Self::compact). A new snapshot would restart the follower's transfer or require another
+    /// one, so under steady writes the follower would never catch up. To bound the log, this method returns false once
+    /// the log has `MAX_KEPT_ENTRIES` entries.
     pub fn has_lagging_follower(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -120,8 +127,8 @@ impl<C: Command> Raft<C> {
         provided_snapshot.map(|(_, data)| Rc::clone(data))
     }
 
-    /// Sends the next chunk of the snapshot, or resends an unacknowledged chunk. If the data is not
-    /// available, sends an empty chunk, so that the reply shows whether the follower is alive.
+    /// Sends the next chunk of the snapshot, or resends an unacknowledged chunk. If the driver has not provided the
+    /// data yet, sends an empty chunk, so that the reply shows whether the follower is alive.
     pub(super) fn send_snapshot(&mut self, peer: &NodeId) {
         let Some(snapshot) = self.persistent.snapshot.clone() else {
             return;

@@ -19,6 +19,7 @@ pub struct ShownState {
     log: Vec<DisplayEntry>,
     /// Number of entries before the first one in `log`.
     before: Index,
+    /// The commit index.
     committed: Index,
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Raft's central rule is applied before a message is dispatched: a higher term makes the receiver a follower in that
 //! term, and a message with a lower term is rejected. The handlers in the other modules therefore see only messages of
-//! the current term.
+//! the current term. The one exception is a forwarded client command, which is not tied to a term.
 
 use std::time::Duration;
 
@@ -87,11 +87,11 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Rejects a message from an earlier term. The reply carries the current term, so the sender learns that its own
-    /// term is over. Forwarded commands are accepted from any term, because a command is not tied to a term.
+    /// Rejects a message from an earlier term, or accepts it if it only forwards commands. A rejection carries the
+    /// current term, so the sender learns that its own term is over.
     ///
-    /// The sender may have been reelected in the meantime, and would then mistake the rejection for a reply
-    /// in its new term. A rejection must therefore not confirm anything.
+    /// The sender may have been reelected in the meantime, and would then mistake the rejection for a reply in its new
+    /// term. A rejection must therefore not acknowledge any entry or confirm any read.
     fn reject_stale_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
         match rpc {
             Rpc::PreVote { .. } => {
@@ -108,8 +108,9 @@ impl<C: Command> Raft<C> {
                     term: None,
                     index: prev_log_index,
                 };
-                // Reply with round 0. Rounds restart in each term, so echoing the request's round could wrongly
-                // confirm reads of a later term.
+                // A leader confirms reads with the round numbers that its followers echo. Rounds restart in each term,
+                // so echoing this request's round could wrongly confirm reads of a later term. Round 0 confirms
+                // nothing.
                 self.send(from, Rpc::AppendEntriesReply { outcome, round: 0 });
             }
             Rpc::InstallSnapshot {

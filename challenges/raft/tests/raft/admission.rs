@@ -1,5 +1,9 @@
 //! Scripted tests of servers with empty disks, at cluster bootstrap and after a disk loss. `safety.rs` tests disk loss
 //! under random schedules.
+//!
+//! A server with an empty disk must be *admitted* before it may vote or acknowledge entries. The *founders*, which
+//! bootstrap a new cluster, admit each other during the first pre-vote. In these tests, `sim.run(ms, servers)` runs the
+//! cluster for `ms` milliseconds, during which only `servers` can reach each other. Server 0 has the ID `n1`.
 
 use raft::{Config, Note, Rpc};
 
@@ -53,6 +57,8 @@ fn remaining_server_joins_after_quorum_bootstrap() {
     }
 }
 
+/// Server 2 receives only the first pre-vote, so it is a founder but does not learn that. Server 0 is then cut off.
+/// Servers 1 and 2 can elect a leader only if server 2 is admitted.
 #[test]
 fn founder_is_admitted_despite_missing_the_first_election() {
     let mut sim = TimedCluster::new(3, Config::default());
@@ -111,7 +117,8 @@ fn readmitted_server_does_not_vote_for_a_stale_candidate() {
         _ => true,
     });
     assert!(sim.is_admitted(1));
-    // The limits on the server's votes must survive a restart.
+    // A readmitted server votes only for logs that contain the entries that it may have lost. That limit must survive a
+    // restart.
     sim.cluster.crash(1, true);
     sim.cluster.start(1);
     sim.run(5000, &[1, 2]);
@@ -132,8 +139,8 @@ fn five_server_cluster_repairs_a_lost_disk_with_one_server_down() {
     sim.assert_applied(&[1, 2, 3], &["a", "b"]);
 }
 
-/// Server 1 votes for server 4 in term 2 and then loses its disk. Server 4 needs one more vote. If server 1 now
-/// helped the leader of term 1 to commit `b`, server 4 could still win without `b`.
+/// Server 1 votes for server 4 (`n5`) in term 2 and then loses its disk. Server 4 needs one more vote. If server 1 now
+/// helped the leader of term 1 to commit `b`, server 4 could still win without `b`. So `b` must never be committed.
 #[test]
 fn forgotten_vote_still_fences_the_old_leader() {
     let mut sim = started_cluster(FIVE_SERVERS);
@@ -202,6 +209,7 @@ fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
     }
 }
 
+/// Two empty servers are a quorum, but they start two seconds apart, so they may not bootstrap without the third.
 #[test]
 fn staggered_quorum_warns_and_bootstraps_after_simultaneous_restart() {
     let mut sim = TimedCluster::new(3, Config::default());
@@ -219,6 +227,7 @@ fn staggered_quorum_warns_and_bootstraps_after_simultaneous_restart() {
     assert!(sim.leader().is_some());
 }
 
+/// The three empty servers start two seconds apart.
 #[test]
 fn staggered_servers_bootstrap_once_all_have_responded() {
     let mut sim = TimedCluster::new(3, Config::default());

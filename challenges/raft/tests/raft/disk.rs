@@ -1,4 +1,5 @@
-//! Tests of the write-ahead log under torn writes, corruption and power loss.
+//! Tests of the write-ahead log under torn writes, corruption and power loss. The log consists of *frames*, each of
+//! which holds the records of one write and their checksum.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -84,6 +85,7 @@ fn torn_last_frame_is_truncated_and_reported() {
     let intact_disks = Disks::default();
     write_log(&intact_disks);
     let mut frame_offsets = Vec::new();
+    // These calls of `damage` only read the bytes.
     intact_disks.damage("n1", |bytes| frame_offsets.extend(frame_starts(bytes)));
     let last_frame_start = *frame_offsets.last().expect("there are frames");
     let mut length = 0;
@@ -114,6 +116,7 @@ fn corruption_before_the_last_frame_is_rejected() {
     let mut frame_offsets = Vec::new();
     let intact_disks = Disks::default();
     write_log(&intact_disks);
+    // This call of `damage` only reads the bytes.
     intact_disks.damage("n1", |bytes| frame_offsets.extend(frame_starts(bytes)));
     let last_frame_start = *frame_offsets.last().expect("there are frames");
     for offset in 0..last_frame_start {
@@ -216,6 +219,8 @@ fn log_accepts_appends_after_rewrite_from_snapshot() {
     assert_eq!(reloaded.log.last_included_index(), 2);
 }
 
+/// A snapshot is stored by rewriting the log as a single frame. Although that frame is the last one, damage to it
+/// cannot be a torn write, because a rewrite is atomic.
 #[test]
 fn corrupt_snapshot_in_the_last_frame_is_rejected() {
     let disks = Disks::default();

@@ -1,4 +1,5 @@
-//! Tests of the log in a real directory: the synced length, logs from earlier releases, and locking.
+//! Tests of the log in a real directory: the synced length, crashes during a rewrite, and locking. The *synced length*
+//! is the number of bytes of `raft.log` that are known to be durable. It is stored in the file `raft.synced`.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -70,7 +71,8 @@ fn damaged_snapshot_is_not_mistaken_for_a_torn_write() {
     TestDir::with_snapshot().assert_corruption_is_rejected(0);
 }
 
-/// Without `raft.synced`, a log that was truncated to zero bytes is indistinguishable from a new log.
+/// Without `raft.synced`, a log that was truncated to zero bytes is indistinguishable from a new log. The test
+/// therefore keeps at least one byte.
 #[test]
 fn damaged_snapshot_is_rejected_even_without_a_synced_length() {
     let dir = TestDir::with_snapshot();
@@ -80,7 +82,7 @@ fn damaged_snapshot_is_rejected_even_without_a_synced_length() {
 }
 
 /// If the power fails during a sync, `raft.synced` keeps its old value. The log may then end with any prefix of the
-/// frame, possibly followed by zeros.
+/// frame (the bytes of one write), possibly followed by zeros.
 #[test]
 fn torn_unsynced_frame_is_dropped() {
     for (dir, synced_records) in [
@@ -106,7 +108,9 @@ fn torn_unsynced_frame_is_dropped() {
     }
 }
 
-/// The test makes the rename fail, which leaves the same files as a crash just before the rename.
+/// A rewrite creates `raft.new` and renames it to `raft.log`. The test makes the rename fail, which leaves the same
+/// files as a crash just before the rename. Both the old and the new log must be recoverable with the resulting
+/// `raft.synced`.
 #[test]
 fn log_is_recoverable_after_a_crash_during_rewrite() {
     let old_records = vec![1; 10];

@@ -1,4 +1,5 @@
-//! Tests of snapshots that refer to local files. Before such a snapshot can be sent, the driver must provide its data.
+//! Tests of *local* snapshots, which refer to files that other servers cannot read. Before such a snapshot can be sent,
+//! the code that runs the server must *provide* its data in a portable form.
 
 use std::time::Duration;
 
@@ -71,6 +72,7 @@ fn restarted_follower_receives_the_provided_snapshot_data() {
     assert_eq!(cluster.servers[follower].state.len(), 10);
     let received = cluster.raft(follower).persistent().snapshot.clone();
     let data = received.expect("it has received the snapshot").data;
+    // The provided data is a plain JSON array. The leader's local snapshot has a prefix before the array.
     assert!(data.starts_with('['), "{data}");
     assert!(!cluster.raft(leader).is_sending_snapshot());
 }

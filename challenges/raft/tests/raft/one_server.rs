@@ -36,7 +36,8 @@ impl Server {
         let mut server = Self::follower(0);
         server.receive("n1", 1, append_request(0, vec![entry(1)]));
         server.raft.output();
-        // Take a second output, which tells the server that the first one is durable.
+        // The server's records are written after each call of `output`. A second call implies that the first write is
+        // durable.
         server.raft.output();
         server
     }
@@ -116,6 +117,7 @@ fn heartbeat_is_answered_immediately_during_a_write() {
     assert_eq!(messages, [reply(Appended::Matched(1))]);
 }
 
+/// While entry 2 is being written, the follower acknowledges entry 1 again, to show the leader that it is alive.
 #[test]
 fn follower_sends_interim_ack_only_within_the_slow_write_limit() {
     let limit = Config::default().slow_write_limit;
@@ -132,7 +134,8 @@ fn follower_sends_interim_ack_only_within_the_slow_write_limit() {
     assert_eq!(messages_after(limit), []);
 }
 
-/// The durable match index refers to the previous leader's log. The new leader may have different entries there.
+/// During a write, a follower acknowledges only the entries that are durable and match its leader's log. After a change
+/// of term, that match still refers to the previous leader, and the new leader may have different entries.
 #[test]
 fn follower_does_not_reply_until_the_new_term_is_durable() {
     let mut follower = Server::follower_with_durable_entry();
@@ -141,6 +144,7 @@ fn follower_does_not_reply_until_the_new_term_is_durable() {
     assert_eq!(follower.messages_during_write(Duration::from_secs(1)), []);
 }
 
+/// `n1` has acknowledged entry 1. An older reply then claims that its log is empty.
 #[test]
 fn leader_does_not_resend_acked_entries_after_a_late_conflict() {
     let mut leader = Server::leader(3);

@@ -1,4 +1,5 @@
-//! Tests of servers that resume after a period without ticks.
+//! Tests of idle servers. An idle server that is in sync with its peers is *quiet*. A quiet server needs no ticks, and
+//! can *resume* later.
 
 use std::time::Duration;
 
@@ -143,5 +144,6 @@ fn resumed_followers_replace_a_dead_leader() {
             raft.step(cluster.now, &from, packet);
         }
     }
+    // This call panics if there is no leader.
     cluster.leader();
 }

@@ -99,8 +99,8 @@ impl Node for Counter {
     }
 }
 
-/// After a failed sync, the contents of the disk are unknown. The node exits with an error, and the client does not
-/// receive a definite answer.
+/// After a failed sync, the contents of the disk are unknown. The node exits with an error, and must not acknowledge
+/// the command whose sync failed.
 #[test]
 fn disk_failure_terminates_the_node_with_an_error() {
     let mut runtime = tokio::runtime::Builder::new_current_thread();

@@ -12,6 +12,8 @@ use rand_chacha::ChaCha8Rng;
 /// The number of steps in each schedule.
 const STEPS: usize = 3_000;
 
+/// A random sequence of steps on one cluster. Each method that performs a kind of step, such as `crash` or `deliver`,
+/// returns the index of the server that it affected.
 struct Schedule {
     cluster: Cluster,
     invariants: Invariants,
@@ -30,15 +32,16 @@ struct Schedule {
 enum DiskFaults {
     /// Disks survive every crash.
     None,
-    /// One disk at a time may be lost, and servers use the admission protocol.
+    /// One disk at a time may be lost. Servers use the admission protocol, which keeps a server with an empty disk from
+    /// voting until that is safe.
     DiskLoss,
 }
 
 /// The probabilities of events. They are sampled for each schedule, because some bugs appear only with an unusual mix
 /// of events.
 struct Weights {
-    /// The relative frequency of each kind of step: delivery, clock tick, command, read, crash, restart or
-    /// snapshot, and configuration change.
+    /// The relative frequency of each of the seven kinds of step: delivery, clock tick, command, read, crash, restart
+    /// or snapshot (one kind), and configuration change.
     steps: [u32; 7],
     /// Maximum length of a clock tick. A tick that exceeds the election timeout starts an election.
     max_tick_ms: u64,
@@ -47,7 +50,7 @@ struct Weights {
     loss_probability: f64,
     /// The probability that a step starts or heals a partition.
     partition_probability: f64,
-    /// The probability that a server's output is taken after a step.
+    /// The probability that a server's output (its new records and messages) is taken after a step.
     output_probability: f64,
     /// Probability that the write of an output is still in progress at the next step.
     slow_write_probability: f64,
@@ -162,7 +165,7 @@ impl Schedule {
             Some(_) => self.cluster.send_during_write(i),
             None => 0,
         };
-        // Several inputs may arrive before a driver takes the output.
+        // Do not always take the output, so that several inputs can accumulate in one output.
         if self.rng.random_bool(self.weights.output_probability) {
             self.finish_write(i);
             self.cluster.begin_write(i);
@@ -172,7 +175,9 @@ impl Schedule {
         }
     }
 
-    /// Crashes a random server. Any records and messages that the server has not output yet are lost.
+    /// Crashes a random server. Any records and messages that the server has not output yet are lost. With
+    /// `DiskFaults::DiskLoss`, the server also loses its disk, provided that all other servers have recovered from
+    /// their own disk losses.
     fn crash(&mut self) -> usize {
         let i = self.random_server();
         let server = &self.cluster.servers[i];

@@ -1,5 +1,6 @@
-//! Data-driven tests. Each file in `transcripts/` is a scenario and its expected output, meant to be read alongside the
-//! Raft paper.
+//! Data-driven tests. Each file in `transcripts/` is a scenario, meant to be read alongside the Raft paper. A scenario
+//! is a sequence of *directives*, such as `timeout` or `propose`, each followed by its expected *transcript* of records
+//! and messages.
 //!
 //! `REWRITE=1 cargo test -p raft transcripts` regenerates the transcripts from the current behavior. Review
 //! the diff before committing it.
@@ -7,7 +8,7 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use crate::cluster::{Cluster, InFlightMessage, Invariants, Op, describe, describe_record};
+use crate::cluster::{Cluster, InFlightMessage, Invariants, Op, describe_packet, describe_record};
 use datadriven::{TestCase, walk};
 use raft::{Appended, Config, Entry, Record, Rpc};
 
@@ -73,7 +74,7 @@ impl Scenario {
             &self.cluster.names[message.from],
             &self.cluster.names[message.to],
         );
-        let text = format!("  {from} → {to}: {}", describe(&message.packet));
+        let text = format!("  {from} → {to}: {}", describe_packet(&message.packet));
         self.record_line(&text);
     }
 
@@ -94,7 +95,7 @@ impl Scenario {
             }
             let to = message.to;
             self.cluster.deliver(message);
-            self.process_input(to);
+            self.process_output_unless_writing(to);
         }
         panic!("the cluster does not settle");
     }
@@ -120,14 +121,14 @@ impl Scenario {
             if should_deliver && !self.is_blocked(&message) {
                 let to = message.to;
                 self.cluster.deliver(message);
-                self.process_input(to);
+                self.process_output_unless_writing(to);
             }
         }
     }
 
-    /// Processes a server's output after a delivery. During a write, sends only the messages that need not
-    /// wait for the disk.
-    fn process_input(&mut self, i: usize) {
+    /// Processes a server's output after a delivery or a clock tick. If a write is in progress, instead sends only the
+    /// messages that need not wait for the disk.
+    fn process_output_unless_writing(&mut self, i: usize) {
         if self.cluster.servers[i].pending_output.is_none() {
             return self.process_output(i);
         }
@@ -208,7 +209,7 @@ impl Scenario {
         } else {
             self.cluster.advance_clock(i, duration);
         }
-        self.process_input(i);
+        self.process_output_unless_writing(i);
     }
 
     fn read(&mut self, i: usize, ids: Vec<String>) {
@@ -223,7 +224,7 @@ impl Scenario {
         self.process_output(i);
     }
 
-    /// Applies a membership directive on server `i` for each server named in `values`.
+    /// Runs `add-learner`, `add-voter` or `remove-voter` on server `i`, once for each server named in `values`.
     fn change_voters(&mut self, i: usize, directive: &str, values: &[String]) {
         for value in values {
             let id = value.as_str().into();

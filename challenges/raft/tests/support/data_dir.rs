@@ -13,7 +13,7 @@ use raft::FileDisk;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::driven::ControlledNode;
+use super::controlled_node::ControlledNode;
 
 /// Enough virtual time for a single node to elect itself or to answer a request.
 const SETTLE_TIME: Duration = Duration::from_secs(2);

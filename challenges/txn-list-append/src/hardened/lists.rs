@@ -33,11 +33,12 @@ pub(crate) fn is_read_only(txn: &[MicroOp]) -> bool {
 pub struct Lists(BTreeMap<String, Vec<ExactJson>>);
 
 impl Lists {
-    /// Executes a read-only transaction.
+    /// Executes a read-only transaction, and returns it with the values of its reads.
     pub fn view(&self, txn: &[MicroOp]) -> Transaction {
         txn.iter().map(|op| self.read(op)).collect()
     }
 
+    /// Executes a single read, and returns the micro-operation with the list as its value.
     fn read(&self, MicroOp(f, key, _): &MicroOp) -> MicroOp {
         let list = self.0.get(key.as_str());
         let list = list.map_or_else(ExactJson::null, |list| ExactJson::array(list));

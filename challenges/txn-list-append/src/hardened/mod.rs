@@ -51,7 +51,7 @@ impl Node for RaftNode {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         let txn = match request {
-            // A read-only transaction needs no log entry, only a read index.
+            // A read-only transaction needs no log entry. `read` only waits until this replica is known to be current.
             Request::Txn { txn } if lists::is_read_only(&txn) => {
                 self.0.read(|lists| lists.view(&txn)).await?
             }

@@ -29,7 +29,7 @@ pub enum Reply {
 /// One lesson step's strategy for storing the lists and committing transactions.
 #[allow(
     async_fn_in_trait,
-    reason = "nodes are single-threaded, so no bound is missing"
+    reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
     /// Executes a transaction, and returns it with the values of its reads.

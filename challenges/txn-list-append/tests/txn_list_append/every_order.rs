@@ -6,8 +6,8 @@ use eddy_bench::workload;
 
 use crate::root_pointer_node;
 
-/// Clients send transactions to a cluster of three nodes, which race to compare-and-set the database's root pointer in
-/// lin-kv.
+/// Clients send transactions to three nodes of the one-file solution, which race to compare-and-set the database's root
+/// pointer in lin-kv. In the long test runs of `make sim`, the search also includes one crash and one timeout.
 #[test]
 fn transactions_are_strictly_serializable_in_every_schedule() {
     let scope = Scope::new().or_in_sim(|scope| scope.crashes(1).timeouts(1));

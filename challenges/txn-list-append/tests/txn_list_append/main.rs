@@ -47,6 +47,7 @@ fn raft_nodes(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<RaftNode> +
     }
 }
 
+/// Creates a node of the one-file solution.
 fn root_pointer_node(_: &Context) -> Database {
     Database::default()
 }
@@ -139,7 +140,8 @@ fn root_pointer_transaction_on_two_nodes_takes_at_most_ten_messages() {
     });
 }
 
-/// Transactions that arrive during a swap of the root pointer are committed together by the next swap.
+/// Transactions that arrive during a swap of the root pointer are committed together by the next swap. The test detects
+/// this batching by the low number of messages per transaction.
 #[test]
 fn concurrent_transactions_share_one_root_pointer_swap() {
     for_seeds(3, |seed| {

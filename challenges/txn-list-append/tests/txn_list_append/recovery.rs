@@ -1,4 +1,5 @@
-//! Tests recovery from outages and from lost disks. `DESIGN.md` documents the bounds on recovery time.
+//! Tests recovery from lost disks and from *outages*: faults such as crashes and partitions that hit an idle cluster.
+//! `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload;

@@ -1,4 +1,7 @@
 //! Tests what each step of the lesson achieves, and how it fails.
+//!
+//! Three strategies store their data in lin-kv. `Keys` uses one key per list, `Whole` uses one key for the whole
+//! database, and `Simple` stores an immutable tree and swaps its root pointer with compare-and-set.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::net::Latency;

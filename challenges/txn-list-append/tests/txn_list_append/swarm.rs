@@ -1,4 +1,4 @@
-//! Swarm tests, with clusters, networks and faults generated from a seed.
+//! Swarm tests: many short runs, each with a cluster, a network and faults that are generated from a seed.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload;
@@ -27,7 +27,8 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         .run(config.load())
 }
 
-/// Disks lose unsynced bytes. Under severe faults, a run may have no successful transaction, so only safety is checked.
+/// Crashes lose unsynced bytes. Under severe faults, a run may have no successful transaction, so only safety is
+/// checked.
 #[test]
 fn random_faults_preserve_strict_serializability() {
     swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());

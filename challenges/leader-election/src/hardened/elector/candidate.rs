@@ -37,7 +37,7 @@ impl Candidate {
 }
 
 impl Elector {
-    /// Starts a pre-vote, after a leader timeout or a failed election.
+    /// Starts a pre-vote, because the leader's heartbeats have stopped or the previous election has failed.
     pub(super) fn request_pre_votes(&mut self, now: Duration) {
         let last_pre_vote_failed =
             matches!(&self.role, Role::Candidate(candidate) if candidate.is_in_pre_vote());
@@ -45,8 +45,8 @@ impl Elector {
         self.has_deferred = false;
         self.start_stage(now, Stage::PreVote, self.term + 1);
         if last_pre_vote_failed {
-            // The node is probably partitioned from a quorum. Once it reconnects, it will hear from any
-            // existing leader, so it can retry less often.
+            // The previous pre-vote failed too, so the node is probably partitioned from a quorum. It can retry less
+            // often, because it will hear from any existing leader once it reconnects.
             self.election_at += self.timing.election_timeout * 2;
         }
     }
@@ -70,7 +70,7 @@ impl Elector {
 
     /// Starts the pre-vote or the vote by sending a request to all other nodes.
     fn start_stage(&mut self, now: Duration, stage: Stage, term: Term) {
-        self.election_at = self.delayed_election_deadline(now);
+        self.election_at = self.randomized_election_deadline(now);
         self.role = Role::Candidate(Candidate {
             term,
             stage,
@@ -104,7 +104,8 @@ impl Elector {
         }
     }
 
-    /// Becomes the leader of the current term. The lease does not start until a quorum has acknowledged a renewal.
+    /// Becomes the leader of the current term, and requests a lease by sending the first renewals. The lease does not
+    /// start until a quorum has acknowledged them.
     fn become_leader(&mut self, now: Duration) {
         self.leader = Some(self.id.clone());
         self.last_leader = self.leader.clone();

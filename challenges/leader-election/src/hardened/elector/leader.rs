@@ -1,9 +1,11 @@
 //! The leader role: renews the lease, and resigns if the lease expires.
 //!
+//! The leader sends *renewals* to the voters in periodic *rounds*. A voter that receives a renewal *promises* not to
+//! vote for another node, for slightly longer than the lease duration.
+//!
 //! A renewal carries its send time, which the reply echoes. Suppose that a quorum has acknowledged renewals sent at
-//! time *t* or later. Each of those voters made its promise after *t*, and a promise not to vote for another node lasts
-//! longer than the lease. The lease is therefore valid until *t* plus the lease duration, however late the replies
-//! arrive.
+//! time *t* or later. Each of those voters made its promise after *t*. The lease is therefore valid until *t* plus the
+//! lease duration, however late the replies arrive.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,9 +20,9 @@ use crate::hardened::message::Message;
 #[derive(Debug)]
 pub(super) struct Leader {
     elected_at: Duration,
-    /// When the current round of renewals began.
+    /// The time at which the current round of renewals began, or `None` before the first round.
     round_started_at: Option<Duration>,
-    /// When to send the next renewals, either as a new round or as a retry.
+    /// The time at which the next renewals are due, either as a new round or as a retry.
     pub(super) renew_at: Duration,
     /// The send time of the latest renewal that each voter has acknowledged.
     acked_send_times: BTreeMap<NodeId, Duration>,
@@ -36,11 +38,12 @@ impl Leader {
         }
     }
 
-    /// Returns the latest time *t* such that at least `voters` nodes have acknowledged a renewal sent at *t* or later.
-    fn acknowledged_since(&self, voters: usize) -> Option<Duration> {
+    /// Returns the latest time *t* such that at least `voter_count` nodes have acknowledged a renewal sent at *t* or
+    /// later. Returns `None` if fewer nodes have acknowledged any renewal.
+    fn acknowledged_since(&self, voter_count: usize) -> Option<Duration> {
         let mut send_times: Vec<Duration> = self.acked_send_times.values().copied().collect();
         send_times.sort_unstable_by(|a, b| b.cmp(a));
-        send_times.get(voters.checked_sub(1)?).copied()
+        send_times.get(voter_count.checked_sub(1)?).copied()
     }
 }
 
@@ -48,11 +51,11 @@ impl Elector {
     /// Returns the time at which the lease ends, or zero if there is no lease yet.
     pub(super) fn lease_until(&self, leader: &Leader) -> Duration {
         // The leader itself is one member of the quorum.
-        let voters = self.quorum() - 1;
-        if voters == 0 {
+        let required_acks = self.quorum() - 1;
+        if required_acks == 0 {
             return Duration::MAX;
         }
-        match leader.acknowledged_since(voters) {
+        match leader.acknowledged_since(required_acks) {
             Some(sent_at) => sent_at + self.timing.lease,
             None => Duration::ZERO,
         }
@@ -67,9 +70,9 @@ impl Elector {
     /// Starts a new round of renewals. If the current round has no quorum yet, retries its unacknowledged
     /// renewals instead.
     ///
-    /// The first renewal of a round goes to all voters, so that all of them know the leader. To save
-    /// messages, the leader requests only enough replies for a quorum, from the voters that replied most
-    /// recently.
+    /// A new round goes to all voters, so that all of them know the leader. To save messages, the leader requests
+    /// replies only from as many voters as a quorum needs, and picks those that replied most recently. The first round
+    /// of a term and all retries request a reply from every recipient.
     pub(super) fn send_renewals(&mut self, now: Duration) {
         // Truncate to microseconds, as on the wire, so that the times echoed in replies compare equal.
         let sent_at_micros = now.as_micros() as u64;
@@ -84,6 +87,7 @@ impl Elector {
             required_acks > 0 && leader.acknowledged_since(required_acks) < Some(round_started_at)
         });
         leader.renew_at = retry_at;
+        // Each element is a recipient, and whether that recipient must reply.
         let renewals: Vec<(NodeId, bool)> = match pending_round_start {
             Some(round_started_at) => {
                 let is_missing =
@@ -118,10 +122,10 @@ impl Elector {
         now: Duration,
         from: &NodeId,
         term: Term,
-        sent_at: u64,
+        sent_at_micros: u64,
     ) {
         let required_acks = self.quorum() - 1;
-        let sent_at = Duration::from_micros(sent_at).min(now);
+        let sent_at = Duration::from_micros(sent_at_micros).min(now);
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
@@ -143,6 +147,6 @@ impl Elector {
     pub(super) fn resign(&mut self, now: Duration) {
         self.role = Role::Follower;
         self.leader = None;
-        self.election_at = self.delayed_election_deadline(now);
+        self.election_at = self.randomized_election_deadline(now);
     }
 }

@@ -29,9 +29,10 @@ use super::message::{Message, Packet};
 use super::timing::Timing;
 use crate::Term;
 
-/// The output may hold this many unsent messages per node in the cluster. Beyond that, incoming messages are dropped.
-/// Replies wait for the disk, so without the cap a hung write would let them pile up without limit. A peer sends fewer
-/// than ten requests per lease, so a working disk stays far below this number.
+/// The limit on unsent messages in the output, per node in the cluster. Replies wait in the output until a disk write
+/// finishes, so a hung write would let them pile up. At the limit, incoming messages are dropped, so that they cause no
+/// more replies. A peer sends fewer than ten requests per lease, so with a working disk the output stays far below the
+/// limit.
 const MAX_UNSENT_PER_NODE: usize = 64;
 
 /// A node, which can be a voter, a candidate or the leader.
@@ -50,7 +51,8 @@ pub struct Elector {
     role: Role,
     /// The leader of `term`, once it is known.
     leader: Option<NodeId>,
-    /// The most recent known leader. Candidacies are staggered in list order, starting with the node after this leader.
+    /// The most recent known leader. It determines the *order of succession*: when its lease ends, the other nodes
+    /// become candidates one after another, in list order, starting with the node after this leader.
     last_leader: Option<NodeId>,
     /// The end of the node's promise not to vote for any node except the leader.
     promise_until: Duration,
@@ -61,7 +63,7 @@ pub struct Elector {
     output: Output,
 }
 
-/// The actions that a node requests from its driver.
+/// The actions that a node requests from the code that performs its I/O.
 #[derive(Debug, Default)]
 pub struct Output {
     /// The term and the vote, if they changed. They must be on disk before the messages are sent.
@@ -112,7 +114,7 @@ impl Elector {
             has_deferred: false,
             output: Output::default(),
         };
-        elector.election_at = elector.election_deadline_after(promise_until);
+        elector.election_at = elector.staggered_election_deadline(promise_until);
         elector
     }
 
@@ -158,8 +160,8 @@ impl Elector {
         }
     }
 
-    /// Handles a message from another node. Ignores messages from unknown nodes, and drops all messages while
-    /// the [`output`](Self::output) is backlogged.
+    /// Handles a message from another node. Ignores messages from unknown nodes. Also drops all messages while the
+    /// [`output`](Self::output) is at its limit of unsent messages.
     pub fn step(&mut self, now: Duration, from: &NodeId, packet: Packet) {
         let Packet { term, message } = packet;
         let is_backlogged = self.output.messages.len() >= MAX_UNSENT_PER_NODE * self.nodes.len();
@@ -221,19 +223,19 @@ impl Elector {
         self.persist_term_and_vote(term, None);
         if !matches!(self.role, Role::Follower) {
             self.role = Role::Follower;
-            self.election_at = self.delayed_election_deadline(now);
+            self.election_at = self.randomized_election_deadline(now);
         }
     }
 
     /// Returns the time at which the node starts an election if the leader's lease ends at `lease_end`. Nodes become
     /// candidates one after another in list order, starting after the last leader.
-    fn election_deadline_after(&self, lease_end: Duration) -> Duration {
+    fn staggered_election_deadline(&self, lease_end: Duration) -> Duration {
         lease_end + self.timing.stagger * (self.succession_rank(&self.id) + 1)
     }
 
     /// Returns the time at which the node starts an election after deferring to another candidate or losing
     /// an election.
-    fn delayed_election_deadline(&mut self, now: Duration) -> Duration {
+    fn randomized_election_deadline(&mut self, now: Duration) -> Duration {
         let min_timeout = self.timing.election_timeout;
         now.max(self.promise_until) + self.rng.random_range(min_timeout..min_timeout * 2)
     }

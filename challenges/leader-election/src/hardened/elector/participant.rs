@@ -1,5 +1,6 @@
 //! Connects the elector to [`Admission`], the protocol that decides when a node with an empty disk may vote. The
-//! elector has no log, so losing the disk loses only terms and promises.
+//! elector has no log, so it reports every log as empty. A node that loses its disk forgets only its term, its vote,
+//! and whether it may have *promised* a leader not to vote for another node during the leader's lease.
 
 use std::time::Duration;
 
@@ -44,7 +45,7 @@ impl Participant for Elector {
         self.persist_term_and_vote(term, None);
         self.role = Role::Follower;
         self.promise_until = now + self.timing.promise;
-        self.election_at = self.election_deadline_after(self.promise_until);
+        self.election_at = self.staggered_election_deadline(self.promise_until);
     }
 
     fn purpose(packet: &Packet) -> Purpose {
@@ -57,6 +58,7 @@ impl Participant for Elector {
         }
     }
 
+    /// Returns a message that has no effect on its receiver. The message only transports admission data.
     fn carrier() -> Packet {
         let message = Message::Refused;
         Packet { term: 0, message }

@@ -1,4 +1,6 @@
 //! Unit tests of a three-node cluster, with manual control of message delivery and clocks.
+//!
+//! The lease lasts 1000 ms. A voter that receives a lease renewal *promises* not to vote for another node for 1010 ms.
 
 use super::*;
 use crate::hardened::timing::CLOCK_RATE_ERROR;
@@ -11,9 +13,16 @@ fn node(position: usize) -> NodeId {
     format!("n{position}").into()
 }
 
-fn elector(position: usize, disk: (Term, Option<NodeId>), now: Duration) -> Elector {
+fn elector(position: usize, term_and_vote: (Term, Option<NodeId>), now: Duration) -> Elector {
     let nodes = [0, 1, 2].map(node);
-    Elector::new(node(position), &nodes, Timing::default(), 1, disk, now)
+    Elector::new(
+        node(position),
+        &nodes,
+        Timing::default(),
+        1,
+        term_and_vote,
+        now,
+    )
 }
 
 /// Delivers messages without delay until none are left. Drops the messages to and from `isolated_node`.
@@ -66,7 +75,8 @@ fn leader_is_reported_until_lease_or_election_timeout_expires() {
         assert_eq!(elector.leader(ms(1999)), Some((node(0), 1)));
     }
     assert_eq!(electors[0].leader(ms(2000)), None);
-    // The next node in the list becomes a candidate 40 ms after its 1010 ms promise expires.
+    // The next node in the list becomes a candidate 40 ms after its promise expires at 2010 ms. It then stops reporting
+    // the leader.
     assert_eq!(electors[1].leader(ms(2049)), Some((node(0), 1)));
     assert_eq!(electors[1].leader(ms(2050)), None);
 }
@@ -83,8 +93,9 @@ fn lease_starts_when_renewal_is_sent() {
     assert!(electors[0].leader(renew_at + lease).is_none());
 }
 
-/// Checks both sides of the clock drift limit. The leader's clock is slow and the voter's clock is accurate.
-/// In the worst case, a vote request arrives just as the promise expires.
+/// Checks a drift at the 1% limit and a drift just above it. The leader's clock is slow by `rate_ratio`, and the
+/// voter's clock is accurate. The test takes the worst case, in which a vote request arrives just as the promise
+/// expires.
 #[test]
 fn lease_is_safe_up_to_one_percent_clock_drift() {
     let lease_overlaps_vote = |rate_ratio: f64| {
@@ -191,7 +202,8 @@ fn undrained_output_is_bounded() {
     assert_eq!(voter.output().messages.len(), 1);
 }
 
-/// A restart resets the leader's clock, so an old acknowledgement may carry any time.
+/// A restart resets the leader's clock. The send time in an acknowledgement from before the restart is therefore
+/// meaningless, and may look current. Only its term identifies such an acknowledgement as old.
 #[test]
 fn stale_term_ack_does_not_grant_lease() {
     let mut restarted_node = elector(0, (1, Some(node(0))), ms(0));

@@ -26,8 +26,9 @@ impl Elector {
         if self.must_not_vote(now) {
             return;
         }
-        // Advance to the candidate's term minus one, so that a candidate is never more than one term ahead of a quorum.
-        // A node that has lost its disk relies on this to bound the terms in which it may have voted.
+        // `term` is the term that the candidate proposes. Advance to the term before it, so that a candidate is never
+        // more than one term ahead of a quorum. A node that has lost its disk relies on this to bound the terms in
+        // which it may have voted.
         if term - 1 > self.term {
             self.enter_term(now, term - 1);
         }
@@ -38,9 +39,10 @@ impl Elector {
         self.defer_to(now, from);
     }
 
-    /// Defers this node's own candidacy in favor of another candidate. The node never defers twice in a row, because
-    /// the other candidate may be able to send but not receive. If both nodes are candidates, only the later one in the
-    /// order of succession defers.
+    /// Postpones this node's own candidacy in favor of another candidate. The node never defers twice in a row, because
+    /// the other candidate may be unable to receive messages, and would then never win. If both nodes are candidates,
+    /// only the later one in the order of succession defers. That order is the node list, starting after the last
+    /// leader.
     fn defer_to(&mut self, now: Duration, other_candidate: &NodeId) {
         let should_defer = match &self.role {
             Role::Candidate(candidate) => {
@@ -53,7 +55,7 @@ impl Elector {
         if should_defer && !self.has_deferred {
             self.has_deferred = true;
             self.role = Role::Follower;
-            self.election_at = self.election_at.max(self.delayed_election_deadline(now));
+            self.election_at = self.election_at.max(self.randomized_election_deadline(now));
         }
     }
 
@@ -75,7 +77,7 @@ impl Elector {
             Some(candidate) if candidate == from => {}
             Some(_) => return,
         }
-        self.election_at = self.delayed_election_deadline(now);
+        self.election_at = self.randomized_election_deadline(now);
         self.send(from, Message::VoteGranted);
     }
 
@@ -98,7 +100,7 @@ impl Elector {
         self.leader = Some(leader.clone());
         self.last_leader = self.leader.clone();
         self.promise_until = self.promise_until.max(now + self.timing.promise);
-        self.election_at = self.election_deadline_after(self.promise_until);
+        self.election_at = self.staggered_election_deadline(self.promise_until);
         self.has_deferred = false;
         true
     }

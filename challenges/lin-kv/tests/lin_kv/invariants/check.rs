@@ -14,6 +14,7 @@ pub struct NodeState {
     log: Vec<Value>,
     /// Number of entries before `log`.
     before: usize,
+    /// The commit index, which is the number of committed entries.
     committed: usize,
 }
 

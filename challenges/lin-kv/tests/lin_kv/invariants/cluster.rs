@@ -1,5 +1,5 @@
 //! A five-node cluster in which the test controls all messages and timeouts. Each node has its own clock, so a reply
-//! can be delayed without causing a timeout.
+//! can be delayed without causing a timeout. The nodes run either the one-file Raft or the `raft` crate.
 
 use eddy_bench::simulation::ms;
 use lin_kv::Strategy;
@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::check::Invariants;
 use super::{Replication, TermPlan};
-use crate::support::driven::ControlledNode;
+use crate::support::controlled_node::ControlledNode;
 
 /// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide
 /// counting bugs.
@@ -35,6 +35,7 @@ pub struct Cluster {
     in_flight: Vec<Message>,
     /// Undelivered messages from the previous term.
     delayed: Vec<Message>,
+    /// The number of writes in all terms so far. It gives each write a unique value.
     write_count: usize,
 }
 
@@ -43,8 +44,9 @@ impl Cluster {
         let start = |id: &&str| {
             let node = ControlledNode::start(id, &NODES, move |cx| {
                 let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
-                // Use a short timeout, so that writes expire within their term. Otherwise the `raft` crate would
-                // propose them again to every new leader, and the logs would outgrow the tail that a node reports.
+                // Use a short request timeout, so that writes expire within their term. Otherwise the `raft` crate
+                // would propose them again to every new leader. The logs would then grow too long to check, because a
+                // node reports only the last few entries of its log.
                 strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
             });
             node.expect("the node starts")
@@ -75,7 +77,7 @@ impl Cluster {
             }
         }
         self.in_flight.clear();
-        self.run_until_timeout(self.candidate);
+        self.run_until_message_sent(self.candidate);
         while !self.in_flight.is_empty() {
             self.deliver_at(0);
             if self.invariants.states()[self.candidate].is_leader() {
@@ -136,8 +138,8 @@ impl Cluster {
         self.observe(message.dest);
     }
 
-    /// Advances the clock of a node until the node sends something.
-    fn run_until_timeout(&mut self, node: usize) {
+    /// Advances the clock of a node until one of its timers fires and the node sends a message.
+    fn run_until_message_sent(&mut self, node: usize) {
         for _ in 0..20 {
             self.nodes[node].run_for(ms(100));
             self.observe(node);

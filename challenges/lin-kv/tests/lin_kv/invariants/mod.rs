@@ -28,10 +28,13 @@ struct TermPlan {
 /// The followers to which a leader replicates its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Replication {
+    /// No follower.
     None,
+    /// Only the node that leads the next term.
     OtherLeader,
+    /// Two followers, which complete a quorum.
     Quorum,
-    /// The followers store the log, but their acknowledgements are delayed.
+    /// The same two followers store the log, but their acknowledgements are delayed.
     QuorumWithLateAcks,
 }
 
@@ -117,8 +120,8 @@ fn one_file_raft_upholds_invariants_under_alternating_leaders() {
 
 #[test]
 fn raft_crate_upholds_invariants_under_alternating_leaders() {
-    // A search of depth 4 takes three times as long with the `raft` crate as with the one-file Raft, so only `make sim`
-    // searches that deep.
+    // A search of depth 4 takes three times as long with the `raft` crate as with the one-file Raft. Only the long test
+    // runs of `make sim`, which set `EDDY_SIM_REPORT`, search that deep.
     let is_deep_search = std::env::var_os("EDDY_SIM_REPORT").is_some();
     assert_invariants_hold(Strategy::Raft, if is_deep_search { 4 } else { 3 });
 }

@@ -5,7 +5,7 @@ use raft::{Entry, Packet, Record, Rpc, Voters};
 use super::Op;
 
 /// Describes a message in one line.
-pub fn describe(packet: &Packet<Op>) -> String {
+pub fn describe_packet(packet: &Packet<Op>) -> String {
     let description = match &packet.rpc {
         Rpc::PreVote {
             last_log_index,

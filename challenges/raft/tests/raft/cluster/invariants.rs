@@ -32,6 +32,7 @@ pub struct Invariants {
     /// Every entry seen so far, by index and term.
     entries: BTreeMap<(Index, Term), EntryContent>,
     committed: BTreeMap<Index, CommittedEntry>,
+    /// The state machine's contents at each applied index, as first seen on any server.
     states_by_index: BTreeMap<Index, Vec<String>>,
     /// The committed configurations.
     pub configurations: BTreeMap<Index, Voters>,
@@ -40,7 +41,7 @@ pub struct Invariants {
 }
 
 impl Invariants {
-    /// Returns whether no leader of this term has been seen yet.
+    /// Returns true until a leader of this term has been seen.
     pub fn is_new_term(&self, term: Term) -> bool {
         !self.leaders.contains_key(&term)
     }
@@ -55,9 +56,9 @@ impl Invariants {
     pub fn check(&mut self, cluster: &Cluster, i: usize, output: &Output<Op>) {
         let server = &cluster.servers[i];
         let Some(raft) = &server.raft else { return };
-        // Skip these checks for a cluster's only voter, which elects itself and commits alone. If it crashes before
-        // persisting its term and entries, the term may get another leader and other entries. This is safe, because the
-        // server has not sent any message yet.
+        // Skip the next two checks for a cluster's only voter, which elects itself and commits alone. If it crashes
+        // before persisting its term and entries, the term may get another leader and other entries. This is safe,
+        // because the server has not sent any message yet.
         if !(raft.is_member() && raft.voters().len() == 1) {
             self.check_election_safety(raft, i);
             self.check_log_matching(raft);

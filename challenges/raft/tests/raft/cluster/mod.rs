@@ -1,5 +1,9 @@
 //! A simulated cluster with no runtime, real disks or real clocks. The network is a list of in-flight messages. The
 //! test decides which server acts next.
+//!
+//! The cluster performs the servers' I/O: it takes a server's *output*, writes the output's records to the server's
+//! disk, and then sends the output's messages. A cluster may use the *admission* protocol, which keeps a server with an
+//! empty disk from voting until that is safe. Methods identify a server by its index `i`, and server 0 is named `n1`.
 
 mod describe;
 mod invariants;
@@ -14,7 +18,7 @@ use raft::{
 };
 use serde::{Deserialize, Serialize};
 
-pub use self::describe::{describe, describe_record};
+pub use self::describe::{describe_packet, describe_record};
 pub use self::invariants::Invariants;
 pub use self::timed::TimedCluster;
 
@@ -165,8 +169,8 @@ impl Cluster {
         server.applied_index = 0;
     }
 
-    /// Crashes a server, which loses its pending output. If `write_completes` is true, a write in progress reaches the
-    /// disk.
+    /// Crashes a server. If a write is in progress, its messages are lost, and its records reach the disk only if
+    /// `write_completes` is true.
     pub fn crash(&mut self, i: usize, write_completes: bool) {
         let server = &mut self.servers[i];
         server.raft = None;
@@ -205,7 +209,7 @@ impl Cluster {
         }
     }
 
-    /// Takes and processes a server's output, as a driver would. Returns the output.
+    /// Takes a server's output, writes its records, sends its messages and applies its entries. Returns the output.
     pub fn process_output(&mut self, i: usize) -> Output<Op> {
         self.begin_write(i);
         self.finish_write(i)
@@ -303,7 +307,8 @@ impl Cluster {
         }
     }
 
-    /// Replaces a server's applied entries with a snapshot, between two writes.
+    /// Replaces a server's applied entries with a snapshot. No write may be in progress. With `local_snapshots`, the
+    /// data gets a prefix that only this server can parse, which simulates a reference to local files.
     pub fn compact(&mut self, i: usize) {
         let server = &mut self.servers[i];
         let data = if self.config.local_snapshots {

@@ -8,7 +8,8 @@ use super::{Cluster, InFlightMessage, Invariants, Op};
 
 const TICK_MS: u64 = 10;
 
-/// A cluster whose servers use the admission protocol. The invariants are checked after every tick.
+/// A cluster whose servers use the admission protocol, so that they can recover from a lost disk. The invariants are
+/// checked after every tick.
 pub struct TimedCluster {
     pub cluster: Cluster,
     invariants: Invariants,

@@ -1,4 +1,5 @@
-//! The persistent admission state of a server.
+//! The persistent admission state of a server. A server that starts with an empty disk must be *admitted* before it may
+//! vote or acknowledge entries.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -49,7 +50,7 @@ pub enum Status {
     Recovering,
     /// The server takes part in the protocol.
     Member {
-        /// The founders, if this server is one of them.
+        /// The servers that bootstrapped the cluster. The map is empty if this server joined later.
         founders: Founders,
         /// The limits on this server's votes.
         floor: Floor,
@@ -57,7 +58,7 @@ pub enum Status {
 }
 
 impl Status {
-    /// Returns the status of a server that cannot have forgotten anything.
+    /// Returns the status of a founder. A founder cannot have forgotten any vote, so its votes have no limits.
     pub(super) fn founder(founders: Founders) -> Self {
         let floor = Floor::default();
         Self::Member { founders, floor }

@@ -10,8 +10,8 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::LocalSet;
 
-/// A node with its own tokio runtime. The clock is paused between method calls and during writes to a real disk.
-/// Dropping the value kills the node.
+/// A node with its own tokio runtime and a virtual clock. The clock advances only while a method runs the node, and a
+/// write to a real disk takes no virtual time. Dropping the value kills the node.
 pub struct ControlledNode {
     id: String,
     input: UnboundedSender<Vec<u8>>,
@@ -101,9 +101,9 @@ impl ControlledNode {
         Some(message["body"].take())
     }
 
-    /// Returns the state of a [watched](glomers::watch_states) node as JSON, if the state has changed since the last
-    /// call.
-    #[allow(dead_code, reason = "only tests of invariants watch nodes")]
+    /// Returns the node's state as JSON, or `None` if the state has not changed since the last call. A node reports its
+    /// state only if it was started with [`watch_states`](glomers::watch_states) enabled.
+    #[allow(dead_code, reason = "only the tests of Raft's invariants call this")]
     pub fn take_new_state(&self) -> Option<String> {
         self.state.take()
     }

@@ -12,13 +12,15 @@ use std::time::Duration;
 
 use glomers::NodeId;
 
-use super::standing::{DiskId, Founders};
+use super::state::{DiskId, Founders};
 
-/// Servers count as having started together if their start times are less than this many intervals apart. An interval
-/// is about one round trip. A quorum also waits this long for the remaining servers before it bootstraps. So if a
-/// founder later loses its disk and restarts, it cannot appear to have started together with a server that missed the
-/// bootstrap. A longer window would delay a bootstrap with missing servers, and a shorter one would more often prevent
-/// such a bootstrap.
+/// The length of the start window, in multiples of `Bootstrap::interval` (about one round trip). Servers count as
+/// having started together if their start times differ by less than this window.
+///
+/// A quorum also waits for one window before it bootstraps without the remaining servers. A founder that later loses
+/// its disk therefore restarts after the window, and cannot appear to have started together with a server that missed
+/// the bootstrap. A longer window would delay a bootstrap with missing servers. With a shorter window, fewer quorums
+/// would count as having started together.
 const START_WINDOW_INTERVALS: u32 = 3;
 
 /// A report of an empty disk expires after this many intervals. Empty servers retry their pre-vote well within this
@@ -26,11 +28,13 @@ const START_WINDOW_INTERVALS: u32 = 3;
 /// they have stored data.
 const EMPTY_REPORT_TTL_INTERVALS: u32 = 25;
 
-/// An empty server's view of the other empty servers.
+/// An empty server's view of the other empty servers. `P` is the type of a pre-vote reply.
 pub(super) struct Bootstrap<P> {
     /// The number of servers in the cluster.
     cluster_size: usize,
+    /// The unit of the timeouts above. It is about one round trip.
     interval: Duration,
+    /// The disk ID of each other server that has announced an empty disk.
     disks: Founders,
     empty_reports: BTreeMap<NodeId, EmptyReport>,
     /// The time at which this server first saw a quorum of empty servers that started together.
@@ -57,14 +61,16 @@ impl<P> Bootstrap<P> {
         }
     }
 
-    /// Records the disk of an empty server.
+    /// Records the disk ID of an empty server. If the ID has changed, discards the server's empty report, because that
+    /// report was about the previous disk.
     pub(super) fn record_disk(&mut self, server: &NodeId, disk: DiskId) {
         if self.disks.insert(server.clone(), disk) != Some(disk) {
             self.empty_reports.remove(server);
         }
     }
 
-    /// Records that `server` was empty at some time after the local server got its current disk.
+    /// Records that `server` was empty at some time after the local server got its current disk. `now` is the local
+    /// server's uptime, and `uptime` is that of `server`.
     pub(super) fn record_empty_report(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
         let report = EmptyReport {
             received_at: now,
@@ -115,6 +121,7 @@ impl<P> Bootstrap<P> {
         self.quorum_since.is_none() && self.is_quorum(self.empty_reports.len())
     }
 
+    /// Returns whether this server and `other_count` other servers form a quorum.
     fn is_quorum(&self, other_count: usize) -> bool {
         other_count >= self.cluster_size / 2
     }
