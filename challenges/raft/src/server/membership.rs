@@ -10,7 +10,7 @@
 //! - A server handles requests from any sender, because the server may be a voter in a configuration that it has not
 //!   received yet. Only replies from voters are counted.
 //! - Only voters start elections, with one exception: a removed server may still start one while its removal is
-//!   uncommitted. Until then, the other servers may be unable to elect a leader without that server (§4.2.2).
+//!   uncommitted. During that time, the other servers may be unable to elect a leader without that server (§4.2.2).
 //!
 //! A new server first catches up as a *learner*, which stores the log and does not vote (§4.2.1). A leader that removes
 //! itself keeps leading until the removal is committed (§4.2.2). A removed server cannot disrupt the others, because
