@@ -53,7 +53,7 @@ pub struct Mark {
     pub at: Duration,
     /// A short description of the event.
     pub label: String,
-    /// The index of the related operation, if there is one.
+    /// The history index of the related operation, if there is one.
     pub operation: Option<usize>,
 }
 

@@ -7,7 +7,8 @@
 //!
 //! # In a test
 //!
-//! Specify the object under test with a step function, and record its clients' operations:
+//! Specify the object under test with a step function, which returns the states that can follow an operation. Then
+//! record the clients' operations:
 //!
 //! ```
 //! use eddy_judge::check::object::{Model, Recorder};
@@ -16,7 +17,7 @@
 //!
 //! impl Model for Counter {
 //!     type State = i64;
-//!     type Op = (i64, Option<i64>); // the delta, and the returned sum
+//!     type Op = (i64, Option<i64>); // the delta, and the returned sum if there was a response
 //!
 //!     fn initial(&self) -> i64 { 0 }
 //!

@@ -12,7 +12,8 @@ use crate::history::{History, Operation, read_edn};
 /// 1 invoke read nil :final? true
 /// ```
 ///
-/// Unless an entry has an explicit `:time` in nanoseconds, its time is 10 ms times its zero-based position.
+/// `F` is the name of the function. An entry may have an explicit `:time` in nanoseconds. By default, the entries are
+/// 10 ms apart, starting at zero.
 pub fn history(text: &str) -> History {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     let maps: Vec<String> = lines

@@ -3,7 +3,8 @@
 use std::time::Duration;
 use std::{fmt, io};
 
-/// A reason why a guest cannot start or continue. In the error messages, "it" refers to the guest.
+/// A reason why a guest (a supervised program) cannot start or continue. In the error messages, "it" refers to the
+/// guest.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Error {

@@ -5,8 +5,8 @@
 //! bytes and process IDs. Two runs therefore produce the same output if they have the same seed and receive the same
 //! input at the same times.
 //!
-//! The supervisor uses ptrace to intercept the guest's system calls. Each time that a guest thread traps to the
-//! supervisor is called a *stop*.
+//! The supervisor uses ptrace to intercept the guest's system calls. A *stop* occurs whenever a guest thread traps to
+//! the supervisor.
 //!
 //! ```no_run
 //! use std::{process::Command, time::Duration};
@@ -51,12 +51,12 @@ pub use error::{Error, Unavailable};
 ///
 /// The date is in the past, so a guest never overestimates the age of a real file. Otherwise tools that delete old
 /// files, such as Go's build cache cleaner, could delete new ones. The date is also recent, because many ID generators
-/// use a recent custom epoch.
+/// count from a recent custom epoch, and the clock has to be past that epoch.
 pub const WALL_CLOCK_ORIGIN: Duration = Duration::from_secs(1_780_000_000);
 
 /// The CPU time that a thread may use between two ptrace stops before it is considered to be spinning. Even a wrapper
-/// script that compiles the program stops far more often than this. The limit applies to CPU time rather than real
-/// time, so that it is not affected by the load on the machine.
+/// script that compiles the program uses far less CPU time between two stops. The limit applies to CPU time rather than
+/// real time, so that it is not affected by the load on the machine.
 const DEFAULT_MAX_CPU_TIME: Duration = Duration::from_secs(4);
 
 /// Checks that programs can be supervised on this machine.
@@ -65,7 +65,7 @@ const DEFAULT_MAX_CPU_TIME: Duration = Duration::from_secs(4);
 ///
 /// Returns [`Error::Unavailable`] if a required facility is missing or denied.
 pub fn probe() -> Result<(), Error> {
-    // The program is killed before its first instruction.
+    // Start the current executable as a guest. Dropping the guest kills it before its first instruction.
     let command = Command::new("/proc/self/exe");
     Supervisor::new()?
         .start(command, 0, Duration::ZERO)
@@ -90,7 +90,7 @@ impl Supervisor {
     }
 
     /// Returns a supervisor whose guests may use `cpu_time` between two ptrace stops, instead of the default of 4 s.
-    /// The other limits behind [`Error::Spin`] and [`Error::Busy`] are scaled proportionally.
+    /// All other CPU time limits, which cause [`Error::Spin`] and [`Error::Busy`], are scaled proportionally.
     ///
     /// # Errors
     ///
@@ -112,8 +112,9 @@ impl Supervisor {
         self.0.mount(directory, name)
     }
 
-    /// Redirects the temporary files that guests create in `/tmp` to `directory`, which should be mounted. The file
-    /// names are derived from the seed, so a replay would otherwise collide with the files of the previous run.
+    /// Redirects the temporary files that guests create in `/tmp` to `directory`, which should also be passed to
+    /// [`mount`](Supervisor::mount). The file names are derived from the seed, so a replay would otherwise collide with
+    /// the files of the previous run.
     ///
     /// This is for programs that ignore `TMPDIR`, as Java does. It applies to new files and directories
     /// that are created with the same flags that `mkstemp` or `mkdtemp` use. Other files in `/tmp` are
@@ -156,7 +157,8 @@ impl Guest {
         self.0.write_stdin(bytes);
     }
 
-    /// Returns the number of input bytes that have not been written to the guest's pipe yet.
+    /// Returns the number of input bytes that are still buffered in the supervisor. Unread bytes that are already in
+    /// the guest's pipe are not counted.
     pub fn unread_stdin(&self) -> usize {
         self.0.unread_stdin()
     }
@@ -174,8 +176,8 @@ impl Guest {
 
     /// Advances the guest's clocks to `now`, and runs its threads until all of them are blocked.
     ///
-    /// A guest that floods its output or never becomes idle is suspended, and gets a
-    /// [`next_wake`](Guest::next_wake) after `now`.
+    /// A guest that floods its output or never becomes idle is suspended instead. Its [`next_wake`](Guest::next_wake)
+    /// is then later than `now`.
     ///
     /// # Errors
     ///

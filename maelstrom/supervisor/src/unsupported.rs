@@ -13,6 +13,7 @@ impl Supervisor {
     pub fn new(_: Duration) -> Result<Supervisor, Error> {
         Err(Error::Unavailable(match OS {
             "linux" => Unavailable::Architecture(ARCH),
+            // Targets such as WebAssembly have no operating system, so report the architecture's name.
             "" => Unavailable::OperatingSystem(ARCH),
             _ => Unavailable::OperatingSystem(OS),
         }))

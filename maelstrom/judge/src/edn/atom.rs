@@ -20,9 +20,9 @@ pub(super) fn looks_numeric(token: &str) -> bool {
         .starts_with(|c: char| c.is_ascii_digit())
 }
 
-/// Parses a numeric token.
+/// Parses an integer, a ratio, an exact decimal or a float. Returns `None` if the token is not a valid number.
 pub(super) fn parse_number(token: &str) -> Option<Value> {
-    // Fast path: most numbers fit into an `i64`, which parses three times as fast.
+    // Fast path: most numbers fit into an `i64`, which parses three times as fast as an `i128`.
     if let Ok(integer) = token.parse::<i64>() {
         return Some(Value::from(integer));
     }
@@ -44,8 +44,8 @@ pub(super) fn parse_number(token: &str) -> Option<Value> {
     digits.parse().ok().map(|x| Value::Float(Float(x)))
 }
 
-/// Parses an exact decimal into a normalized symbol: `0.10M` equals `0.1M`, and neither equals a
-/// float.
+/// Parses an exact decimal such as `0.1M`, given without its suffix `M`. The result is a symbol without trailing zeros,
+/// so that `0.10M` equals `0.1M`, and neither equals a float.
 fn parse_exact_decimal(decimal: &str) -> Option<Value> {
     decimal.parse::<f64>().ok()?;
     let normalized = if decimal.contains('.') && !decimal.contains(['e', 'E']) {

@@ -1,8 +1,9 @@
 //! A compact representation that stores each value in eight bytes.
 //!
-//! A history with a million operations contains millions of values, nearly all of which are numbers, names or short
-//! lists. A [`Cell`] stores an integer inline, a string as an interned ID, and a list as a range in one shared vector
-//! of cells. A value therefore needs no allocation of its own, and names can be compared as integers.
+//! A history with a million operations contains millions of values, nearly all of which are numbers, names (strings,
+//! keywords and symbols) or short lists. A [`Cell`] stores an integer inline, a name as an interned ID, and a list as a
+//! range in one shared vector of cells. A value therefore needs no allocation of its own, and names can be compared as
+//! integers. Any other value, such as a map or a float, is kept as a *full value*, which is an ordinary [`Value`].
 
 use std::sync::Arc;
 
@@ -11,10 +12,11 @@ use foldhash::HashMap;
 use super::{Float, Value};
 
 /// A handle to a value, which is valid only with the [`Cells`] arena that created it. Equal cells always represent
-/// equal values. The converse does not hold for lists.
+/// equal values. However, two equal lists can have different cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Cell(u64);
 
+// The lowest bits of a cell hold one of the tags below. The remaining bits are its payload.
 const TAG_BITS: u32 = 3;
 const CONSTANT: u64 = 0;
 const INT: u64 = 1;
@@ -25,7 +27,8 @@ const VECTOR: u64 = 5;
 const LIST: u64 = 6;
 const OTHER: u64 = 7;
 
-/// The number of bits for a list's length. Longer lists are stored as a `Value`.
+/// The payload of a list holds its start index and its length, and the length takes this many bits. A list whose length
+/// does not fit is stored as a full value.
 const LENGTH_BITS: u32 = 21;
 
 impl Cell {
@@ -111,7 +114,7 @@ impl Cells {
         !self.others.is_empty()
     }
 
-    /// Returns whether `text` has been interned or is a key of a stored map.
+    /// Returns whether the arena contains the name `text`, either as an interned string or as a key of a stored map.
     pub fn has_name(&self, text: &str) -> bool {
         fn has_key(value: &Value, text: &str) -> bool {
             let mut fields = value.as_map().into_iter().flatten();
@@ -170,8 +173,8 @@ impl Cells {
         }
     }
 
-    /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. Lists are not
-    /// supported.
+    /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. Lists, symbols
+    /// and `nil` are not looked up, and normally give `None` too.
     pub fn find(&self, value: &Value) -> Option<Cell> {
         let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_ids.get(text)?).into()));
         match value {
@@ -212,8 +215,9 @@ impl Cells {
         matches!(cell.tag(), VECTOR | LIST).then(|| self.items(cell))
     }
 
-    /// Returns a list or vector without its first element, as a vector.
+    /// Returns a vector of all elements of `cell` except the first. `cell` must be a non-empty list or vector.
     pub fn without_first_element(&self, cell: Cell) -> Cell {
+        // Add one to the start index, and subtract one from the length.
         let without_first = (cell.payload() + (1 << LENGTH_BITS)) as u64 - 1;
         Cell::new(VECTOR, without_first)
     }
@@ -292,9 +296,11 @@ impl Cells {
 /// Translates the cells of an appended arena into cells of the combined arena.
 #[derive(Debug)]
 pub(crate) struct CellMapping {
-    /// The offset of the appended list elements.
+    /// The index in the combined arena at which the appended list elements start.
     element_offset: usize,
+    /// The new ID of each interned string, indexed by its old ID.
     texts: Vec<u32>,
+    /// The new ID of each full value, indexed by its old ID.
     others: Vec<u32>,
 }
 

@@ -33,7 +33,8 @@ impl Instant {
     }
 }
 
-/// Parses a time of day such as `10:00:00.5` into nanoseconds. Trailing components are optional.
+/// Parses a time of day such as `10:00:00.5` into nanoseconds since midnight. Trailing components are optional. Returns
+/// `None` if the text is not a time of day.
 pub(crate) fn nanoseconds_of_day(time_of_day: &str) -> Option<i128> {
     let time_of_day = time_of_day.trim();
     if time_of_day.is_empty() {
@@ -61,6 +62,7 @@ fn parse_two_digits(text: &str) -> Option<i64> {
     text.parse().ok().filter(|_| is_number)
 }
 
+/// Parses an offset from UTC, such as `+01:00` or `Z`, into seconds.
 fn parse_offset_seconds(offset: &str) -> Option<i64> {
     let digits = match offset.trim() {
         "" | "Z" | "z" => return Some(0),

@@ -40,7 +40,8 @@ fn has_long_number(text: &str) -> bool {
         .any(|number| number.len() > MAX_SAFE_INTEGER_LENGTH)
 }
 
-/// Serializes a JSON value that came from [`parse_json`] or [`Value::to_json`](super::Value::to_json).
+/// Serializes a JSON value that came from [`parse_json`] or [`Value::to_json`](super::Value::to_json). Integers beyond
+/// 64 bits are written as numbers again.
 pub fn json_text(json: &Json) -> String {
     let mut text = String::new();
     write_json(json, &mut text);
@@ -143,7 +144,8 @@ fn key_text(key: &Value) -> Cow<'_, str> {
 }
 
 impl Value {
-    /// Appends the serialized form of [`to_plain_json`](Value::to_plain_json) to `out`.
+    /// Appends the value to `out` as JSON text. As in [`to_plain_json`](Value::to_plain_json), integers beyond 64 bits
+    /// become strings.
     pub(crate) fn write_plain_json(&self, out: &mut String) {
         self.write_like_json(false, out);
     }
@@ -196,7 +198,7 @@ impl Value {
     }
 }
 
-/// Returns whether `text` is unambiguous without quotes.
+/// Returns whether `text` is a simple word, which cannot be mistaken for a number or a constant if it has no quotes.
 fn is_word(text: &str) -> bool {
     let is_constant = matches!(text, "true" | "false" | "null");
     text.starts_with(char::is_alphabetic) && text.chars().all(is_word_char) && !is_constant

@@ -61,7 +61,7 @@ impl Map {
         self.0 = self.0.iter().filter(|(k, _)| k != key).cloned().collect();
     }
 
-    /// Returns the entries mutably, so that keys and values can be replaced with equal ones.
+    /// Returns the entries mutably. A key may be replaced only with an equal key, because the entries must stay sorted.
     pub fn entries_mut(&mut self) -> &mut [(Value, Value)] {
         Arc::make_mut(&mut self.0)
     }

@@ -224,8 +224,8 @@ impl Value {
             .map(|(_, v)| v)
     }
 
-    /// Looks up each of the space-separated `names` in a map, ignoring case, and returns the values found in the map's
-    /// order.
+    /// Returns the values of all map entries whose key is one of the space-separated `names`, ignoring case. The values
+    /// are in the order of their keys.
     pub(crate) fn field_values<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         let is_wanted = |name: &str| {
             names
@@ -237,9 +237,9 @@ impl Value {
         fields.map(|(_, value)| value)
     }
 
-    /// Calls `replace` on each item of a sequence, or each key and value of a map. `replace` may
-    /// only substitute an equal value. Sequences that contain only numbers, booleans and `nil` are
-    /// skipped.
+    /// Calls `replace` on each item of a sequence, or each key and value of a map. This is meant for deduplication, so
+    /// `replace` may only substitute an equal value. Sequences that contain only numbers, booleans and `nil` are
+    /// skipped, because those items have no memory to share.
     pub fn for_each_part(&mut self, replace: &mut dyn FnMut(&mut Value)) {
         let is_scalar = |value: &Value| value.type_rank() <= Value::Float(Float(0.0)).type_rank();
         match self {
@@ -286,8 +286,9 @@ impl Value {
         }
     }
 
-    /// Converts this value to JSON for [`json_text`]. Keywords become strings without a colon,
-    /// sequences become arrays, and map keys become strings.
+    /// Converts this value to JSON for [`json_text`]. Keywords become strings without a colon, sequences become arrays,
+    /// and map keys become strings. An integer beyond 64 bits becomes a placeholder object, which `json_text` writes as
+    /// a number.
     pub fn to_json(&self) -> serde_json::Value {
         self.to_json_with(json::big_integer_from_digits)
     }

@@ -1,15 +1,15 @@
 //! The parser for EDN and for JSON, which is almost a subset of EDN.
 //!
-//! Histories are long and consist mostly of numbers, names and short lists. The parser therefore
-//! produces [`Cells`], and has fast paths for small integers and plain strings.
+//! Histories are long and consist mostly of numbers, names and short lists. The parser therefore stores each value as a
+//! compact eight-byte [`Cell`] in an arena ([`Cells`]), and has fast paths for small integers and plain strings.
 
 use std::fmt;
 
 use super::atom::{looks_numeric, parse_lenient_constant, parse_number};
 use super::{Cell, Cells, Float, Instant, Map, Value};
 
-/// The maximum nesting depth of EDN and JSON values. Each consecutive `#_` counts as a level. The
-/// parser is recursive, so this limit turns a stack overflow into an error.
+/// The maximum nesting depth of EDN and JSON values. The parser is recursive, so this limit turns a stack overflow into
+/// an error. In a sequence of `#_` markers (which discard the next value), each marker also counts as a level.
 pub const MAX_DEPTH: usize = 512;
 
 /// 2^53, above which an `f64` cannot represent every integer.
@@ -78,8 +78,8 @@ pub(crate) struct Reader<'t> {
     pub position: TextPosition,
     pub notation: Notation,
     /// Whether to accept `NIL`, `None`, `True` and similar spellings as constants instead of symbols, and to read
-    /// JSON's `1.0` as the integer 1. Some data tools export an integer column as floats if the column has missing
-    /// values.
+    /// JSON's `1.0` as the integer 1. The latter is needed because some data tools export an integer column as floats
+    /// if the column has missing values.
     is_lenient: bool,
     depth: usize,
     /// A stack with the elements of all lists and maps that are currently open.
@@ -236,6 +236,7 @@ impl<'t> Reader<'t> {
         Ok(())
     }
 
+    /// Reads any value that the fast path for small integers did not accept. `byte` is the value's first byte.
     fn read_non_integer(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
         self.increase_depth()?;
         let value = match (byte, self.notation) {
@@ -303,7 +304,8 @@ impl<'t> Reader<'t> {
         Ok(list)
     }
 
-    /// Reads the contents of a map or set as full `Value`s. Nested lists are removed from `cells` afterward.
+    /// Reads the contents of a map or set as full `Value`s. Nested lists are stored in `cells` only temporarily,
+    /// because the returned values hold their own copies.
     fn read_braced_values(&mut self, cells: &mut Cells) -> Result<Vec<Value>, ParseError> {
         let initial_element_count = cells.element_count();
         let start = self.read_elements(b'}', cells)?;
@@ -486,7 +488,8 @@ impl<'t> Reader<'t> {
     }
 }
 
-/// Parses a short decimal integer at the start of `bytes`. Returns its cell and its length in bytes.
+/// Parses a short decimal integer at the start of `bytes`. Returns its cell and its length in bytes, or `None` if the
+/// text has to be left to the general parser.
 #[inline]
 fn parse_small_integer(bytes: &[u8]) -> Option<(Cell, usize)> {
     let sign_length = usize::from(bytes[0] == b'-');

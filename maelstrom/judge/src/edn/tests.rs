@@ -36,6 +36,7 @@ fn equivalent_literals_parse_to_equal_values() {
         assert_eq!(left, right);
         assert_eq!(left.cmp(&right), Ordering::Equal);
     }
+    // These literals look similar, but are not equivalent.
     for (left, right) in [
         ("0.1M", "0.1000000000000000055M"),
         ("1", "1.0"),
@@ -43,6 +44,7 @@ fn equivalent_literals_parse_to_equal_values() {
     ] {
         assert_ne!(parse(left).expect(left), parse(right).expect(right));
     }
+    // Printing keeps the suffix of an exact decimal, and the difference between a list and a vector.
     assert_eq!(parse("[0.1M (1)]").unwrap().to_string(), "[0.1M (1)]");
 }
 
@@ -117,6 +119,7 @@ fn last_entry_wins_for_duplicate_keys() {
     assert_eq!(Value::Map(map), parse("{1 4}").unwrap());
 }
 
+/// In EDN, `#_` discards the value that follows it.
 #[test]
 fn discarded_values_may_appear_anywhere() {
     let expected = parse("[1 {:a 2}]").unwrap();

@@ -9,8 +9,8 @@ pub(crate) fn normalize_name(word: &str) -> String {
     letters.flat_map(char::to_lowercase).collect()
 }
 
-/// Looks up `word` in a table, ignoring case and punctuation. Each row holds a result and a space-separated list of its
-/// normalized spellings.
+/// Looks up `word` in a table, ignoring case and punctuation. Each row holds a meaning, and the normalized words that
+/// have this meaning, separated by spaces. Returns the meaning in the first row that contains `word`.
 pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
     let normalized = normalize_name(word);
     let row = table

@@ -47,7 +47,7 @@ fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt
     match value {
         Value::Nil => out.write_str("nil"),
         Value::Bool(b) => write!(out, "{b}"),
-        // Fast path: most integers fit into an `i64`, which formats twice as fast.
+        // Fast path: most integers fit into an `i64`, which formats twice as fast as an `i128`.
         Value::Int(n) => match i64::try_from(n.get()) {
             Ok(n) => write!(out, "{n}"),
             Err(_) => write!(out, "{n}N"),

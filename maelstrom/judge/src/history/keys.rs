@@ -9,12 +9,12 @@ use crate::edn::Value;
 const KEY_VALUE_FUNCTIONS: [&str; 6] = ["read", "write", "cas", "get", "put", "append"];
 
 impl History {
-    /// Returns a copy of the history in which every operation's value is `[key value]`. This supports read/write
-    /// histories that store keys in a separate `key` field, and histories without keys. In the latter case, all
-    /// operations get the key `:register`.
+    /// Returns a copy of the history in which every operation's value is `[key value]`. The original history may store
+    /// its keys in a separate `key` field, or have no keys at all. In the latter case, all operations get the key
+    /// `:register`.
     ///
-    /// Returns `None` if the values already contain the keys, or if the operations do not all store their keys in the
-    /// same way.
+    /// Returns `None` if the values already contain the keys, if only some operations have a `key` field, or if this is
+    /// not a history of key-value operations.
     pub fn with_keys(&self) -> Option<History> {
         let mut key_field_flags = self
             .pairs()
@@ -39,12 +39,12 @@ impl History {
     }
 }
 
-/// Returns `Some(true)` if an invocation has a `key` field, and `Some(false)` if it has no key.
-/// Returns `None` if the key is in the value or the function is unknown.
+/// Returns `Some(true)` if an invocation has a `key` field, and `Some(false)` if it has a key neither there nor in its
+/// value. Returns `None` if the key is in the value, or if the operation is not one of [`KEY_VALUE_FUNCTIONS`].
 fn has_key_field(invocation: &Operation) -> Option<bool> {
     let has_field = key_field(invocation).is_some();
     let has_no_key_in_value = match (&*invocation.f, as_pair(&invocation.value)) {
-        // A cas with a key has the value [key [from to]].
+        // The value of a `cas` is `[key [from to]]` with a key, and `[from to]` without one.
         ("cas", Some([_, to])) => as_pair(to).is_none(),
         (_, argument) => argument.is_none(),
     };

@@ -12,7 +12,7 @@ pub fn quantile<T: Copy>(sorted: &[T], quantile: f64) -> Option<T> {
     Some(sorted[rank.min(last)])
 }
 
-/// The latencies of operations, in ascending order.
+/// The latencies of operations, stored as nanoseconds in ascending order.
 #[derive(Clone, Debug)]
 pub struct Latencies(Vec<u64>);
 

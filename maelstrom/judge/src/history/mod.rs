@@ -108,7 +108,8 @@ impl Operation {
             .any(|(k, v)| k == "final?" && *v == Value::Bool(true))
     }
 
-    /// Returns the class name of the outermost exception, which is used to group exceptions.
+    /// Returns the class name of the outermost exception, which is used to group exceptions. The name is `unknown` if
+    /// the exception has no class. Returns `None` if there is no exception.
     pub fn exception_class(&self) -> Option<String> {
         let exception = self.exception.as_ref()?;
         let class = exception
@@ -121,20 +122,21 @@ impl Operation {
     }
 }
 
-/// The history length at which values start to be deduplicated. In a shorter history, the cache would take more memory
-/// than the values.
+/// The number of entries from which a history deduplicates equal values to save memory. In a shorter history, the cache
+/// that finds the duplicates would take more memory than the values.
 const DEDUPLICATION_THRESHOLD: usize = 1000;
 
-/// Every operation of a run, in order.
+/// The invocations and completions of a run, in order. Each of them is an *entry*.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct History {
+    /// The entries. An entry's *position* is its offset in this vector, which can differ from its `index` field.
     operations: Vec<Operation>,
     /// For each entry, the position of its counterpart: an invocation's completion, or a
     /// completion's invocation.
     counterparts: Vec<Option<u32>>,
     /// The positions of the invocations that have no completion yet.
     pending_invocations: BTreeMap<Process, usize>,
-    /// The first violation of well-formedness.
+    /// The first entry that a sequential client could not have produced, such as a completion without an invocation.
     first_violation: Option<NotWellFormed>,
     /// A cache of recent values, used to deduplicate later ones.
     value_cache: ValueCache,
@@ -169,6 +171,7 @@ impl History {
     }
 
     /// Like [`push`](History::push), but keeps the operation's index if it is greater than all earlier indices.
+    /// Otherwise, the operation gets the next index.
     pub fn push_numbered(&mut self, mut operation: Operation) -> &Operation {
         operation.index = operation.index.max(self.next_index());
         self.append(operation)

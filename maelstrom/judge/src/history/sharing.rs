@@ -12,14 +12,15 @@ use crate::edn::Value;
 const SLOT_COUNT: usize = 1 << 16;
 
 /// A cache of recent values. When an equal value is added later, it shares the memory of the cached value. Duplicates
-/// are common, because a completion repeats the micro-operations of its invocation, and clients read values that are
-/// already in the history.
+/// are common, because a transaction's completion repeats the micro-operations of its invocation, and clients read
+/// values that are already in the history.
 #[derive(Clone, Debug, Default)]
 pub struct ValueCache {
     /// A direct-mapped table: a value's hash selects its slot, and a collision evicts the old
     /// value.
     slots: Vec<Value>,
-    /// Whether sharing is disabled. For a short-lived history, the cache would not save memory.
+    /// Whether deduplication is disabled. A short-lived history disables it, because the cache would not save memory
+    /// there.
     pub is_disabled: bool,
 }
 

@@ -1,3 +1,5 @@
+//! Tests of histories. Most are written with one entry per line: `PROCESS KIND FUNCTION VALUE [:field value …]`.
+
 use super::*;
 use crate::check::tests::{history, operation};
 
@@ -78,6 +80,7 @@ fn indices_from_file_are_preserved() {
     assert_eq!(sparse.completion(invocation).map(|op| op.index), Some(530));
     assert_eq!((sparse.get(0), sparse.get(513)), (None, None));
 
+    // An index that does not increase is replaced with the next free index.
     let restarted = read_edn(&(line(7, ":invoke") + &line(0, ":ok"))).unwrap();
     let indices: Vec<_> = restarted.iter().map(|op| op.index).collect();
     assert_eq!(indices, [7, 8], "indices ascend");
@@ -97,10 +100,12 @@ fn history_round_trips_through_edn_and_json() {
     assert_eq!(read_jsonl(&json).unwrap(), history);
 }
 
+/// A line of compact JSON has the field `edn`, with the entry's exact form, only if JSON could lose information.
 #[test]
 fn compact_json_includes_edn_only_when_needed() {
     let json_safe_entries = "0 invoke read nil\n0 ok read [1 2]\n1 invoke cas [0 [1 -2]]\n1 fail cas [0 [1 -2]]\n\
                  1 invoke read [0 nil]\n1 ok read [0 nil]\n2 invoke add 3\n2 info add 3\n";
+    // Eight of these nine entries need the field. The exception is the invocation of `generate`.
     let lossy_entries = r#"0 invoke txn [[:r 1 nil]]
         0 ok txn [[:r 1 [2]]]
         0 invoke read nil :final? true
@@ -152,6 +157,7 @@ fn read_error_includes_file_name() {
 fn long_history_deduplicates_values() {
     let values = |n: usize| ["[[:append 1 2] [:r \"k\" [1 2]]]", "[[:r \"k\" nil]]"][n % 2];
     let entry = |n| operation(&format!("0 ok txn {}", values(n)));
+    // Deduplication starts after 1,000 entries.
     let history = History::new((0..1100).map(entry));
     let tail: Vec<_> = history.iter().rev().take(4).map(|op| &op.value).collect();
     let items_pointer = |value: &Value| value.as_seq().map(<[_]>::as_ptr);

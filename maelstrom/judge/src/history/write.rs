@@ -99,7 +99,8 @@ impl Operation {
     }
 
     /// Appends the operation as one line of `history.jsonl`, without the line break. JSON has no keywords or sets, so
-    /// the conversion can lose information. The field `edn` is included only if that might be the case.
+    /// the conversion can lose information. The field `edn`, which holds the operation's exact EDN form, is included
+    /// only if information might be lost.
     pub fn write_compact_json(&self, out: &mut String) {
         let is_exact = self.process != Process::Nemesis
             && self.optional_fields().next().is_none()

@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::check;
 use crate::database::{DataType, Isolation, MicroOp, run};
 
-/// The models that both checkers support.
+/// The consistency models that both checkers support.
 const MODELS: [&str; 20] = [
     "read-uncommitted",
     "read-committed",
@@ -51,7 +51,8 @@ fn to_json_lines(history: &History) -> String {
 }
 
 /// Returns adya's verdict. If a transaction reads a register and then writes it, Maelstrom and Eddy assume that the
-/// write directly follows the version that was read. `wfr_keys` makes adya assume the same.
+/// write directly follows the version that was read. The option `wfr_keys` (writes follow reads) makes adya assume the
+/// same.
 fn adya_verdict(history: &adya::History, data_type: DataType, model: &str) -> Verdict {
     let options = Opts {
         models: vec![model.to_owned()],

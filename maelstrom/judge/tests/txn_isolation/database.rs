@@ -38,6 +38,7 @@ pub type MicroOp = (bool, u64);
 #[derive(Default)]
 struct State {
     keys: BTreeMap<u64, Vec<(u64, u64)>>,
+    /// The number of commits so far, which is also the number of the latest commit.
     commits: u64,
 }
 
@@ -49,7 +50,7 @@ impl State {
             .push((self.commits, value));
     }
 
-    /// Returns the elements of a key as of commit number `commits`.
+    /// Returns the values written to a key up to and including the commit `commit_number`, in order.
     fn read(&self, key: u64, commits: u64) -> Vec<u64> {
         let writes = self.keys.get(&key).into_iter().flatten();
         writes
@@ -58,7 +59,7 @@ impl State {
             .collect()
     }
 
-    /// Returns whether the key was written after commit number `commits`.
+    /// Returns whether the key was written after the commit `commit_number`.
     fn was_written_after(&self, key: u64, commits: u64) -> bool {
         let last = self.keys.get(&key).and_then(|writes| writes.last());
         last.is_some_and(|(commit, _)| *commit > commits)
@@ -68,10 +69,12 @@ impl State {
 /// A client and its current transaction.
 struct Client {
     process: u64,
-    /// The micro-operations, as `(is_read, key, value)`. Empty if no transaction is in progress.
+    /// The micro-operations, as `(is_read, key, value)`. Reads ignore `value`. The list is empty if no transaction is
+    /// in progress.
     txn: Vec<(bool, u64, u64)>,
     /// The number of commits before the transaction began.
     snapshot: u64,
+    /// The results of the transaction's reads so far.
     reads: Vec<Value>,
     next_op_index: usize,
 }
@@ -146,7 +149,8 @@ impl Database {
         (client_state.txn, client_state.snapshot) = (txn, self.state.commits);
     }
 
-    /// Executes the next micro-operation of a client's transaction, or finishes the transaction if none remain.
+    /// Executes the next micro-operation of a client's transaction, or finishes the transaction if none remain. At the
+    /// levels `Serial` and `Stale`, this executes the whole transaction.
     fn advance_txn(&mut self, client: usize, outcome_sample: u8) {
         let is_atomic = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
         if is_atomic && self.clients[client].next_op_index == 0 {
@@ -196,6 +200,8 @@ impl Database {
         });
     }
 
+    /// Commits or aborts a client's transaction. `outcome_sample` is a random number. If it is 0, a commit is recorded
+    /// as having an unknown outcome.
     fn finish_txn(&mut self, client: usize, outcome_sample: u8) {
         let client_state = &mut self.clients[client];
         let (txn, reads) = (
@@ -217,6 +223,7 @@ impl Database {
             _ => (Kind::Ok, reads),
         };
         self.record_entry(process, kind, &txn, &reads);
+        // As in Jepsen, a client continues under a new process ID after an unknown outcome.
         if kind == Kind::Info {
             self.clients[client].process += CLIENTS;
         }

@@ -19,8 +19,8 @@ fn check(data_type: DataType, history: &History, model: &str) -> TxnAnalysis {
     }
 }
 
-/// Asserts that the checker finds no anomaly that `model` forbids. An empty dependency graph does not count as an
-/// anomaly.
+/// Asserts that the checker finds no anomaly that `model` forbids. The checker also reports a history without any
+/// dependencies between transactions (`empty-transaction-graph`), but that report is ignored here.
 #[track_caller]
 fn assert_permitted(data_type: DataType, history: &History, model: &str) {
     let analysis = check(data_type, history, model);
@@ -82,7 +82,7 @@ proptest! {
     }
 }
 
-/// Generates `txns` pseudorandom transactions and a schedule.
+/// Generates `txn_count` pseudorandom transactions, and a schedule that determines how the clients interleave them.
 fn random_workload(txns: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
     let mut state = 88_172_645_463_325_252_u64;
     let mut next_random = move || {
@@ -179,7 +179,7 @@ fn weak_isolation_fails_stronger_model() {
 }
 
 /// The checkers must finish on large histories. This covers a history without anomalies, and histories in which one
-/// strongly connected component spans nearly all transactions.
+/// strongly connected component of the dependency graph spans nearly all transactions.
 #[test]
 fn checker_scales_to_100k_transactions() {
     let (txns, schedule) = random_workload(100_000);

@@ -47,7 +47,8 @@ impl Binary {
         addresses
     }
 
-    /// Returns the address range of each function that has unwind information, which survives stripping.
+    /// Returns the address range of each function that has unwind information. Unlike symbols, this information
+    /// survives stripping. Returns `None` if the information is missing or has an unexpected format.
     pub fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
         // The header of `.eh_frame_hdr`: version 1, followed by the four-byte encodings that linkers use for counts and
         // addresses.
@@ -58,7 +59,8 @@ impl Binary {
         let function_range = |entry: &[u8]| {
             let start = index_address.wrapping_add_signed(i32_at(entry, 0)?.into());
             let fde_address = index_address.wrapping_add_signed(i32_at(entry, 4)?.into());
-            // A frame description entry begins with its length, its CIE pointer, and the function's start and size.
+            // A frame description entry (FDE) begins with its length, a pointer to its common information entry, and
+            // the function's start and size.
             let fields = frames.get(fde_address.checked_sub(frames_address)? as usize..)?;
             let fde_function_start =
                 (fde_address + 8).wrapping_add_signed(i32_at(fields, 8)?.into());

@@ -1,8 +1,8 @@
-//! Limits the CPU time that a guest may use in one virtual second.
+//! Limits the CPU time that a guest (a supervised program) may use in one virtual second.
 //!
-//! The watchdog aborts a guest that keeps virtual time from advancing, but it does not catch a loop that occasionally
-//! reads a clock, as a garbage collector does. Such a loop advances virtual time, but so slowly that a run would take
-//! hours.
+//! Module `watchdog` aborts a guest that keeps virtual time from advancing at all. It does not catch a loop that
+//! occasionally reads a clock, such as a garbage collector's loop. Such a loop advances virtual time, but so slowly
+//! that a run would take hours.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -11,8 +11,8 @@ use super::guest::Guest;
 use super::watchdog::cpu_time;
 use crate::Error;
 
-// The following constants are multiples of `max_cpu_time`, the CPU time that a thread may use between two ptrace
-// stops (4 s by default).
+// The following constants are factors. Each is multiplied by `max_cpu_time`, the CPU time that a thread may use between
+// two ptrace stops (4 s by default).
 
 /// The CPU time that a guest may use in one virtual second. A program that needs this much could not keep up in real
 /// time either. A higher limit would only delay the error.
@@ -34,7 +34,7 @@ pub struct Budget {
     is_starting: bool,
     /// The real time at which the CPU time is next measured.
     next_measurement: Instant,
-    /// The guest's CPU time at the first measurement in this virtual second.
+    /// The guest's total CPU time at the first measurement in this virtual second, or `None` before that measurement.
     baseline: Option<Duration>,
 }
 
@@ -94,7 +94,7 @@ impl Guest {
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "it decides only when the limit is checked"
+    reason = "real time determines only when the CPU time is measured"
 )]
 fn real_now() -> Instant {
     Instant::now()

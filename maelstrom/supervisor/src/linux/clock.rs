@@ -1,4 +1,8 @@
-//! The virtual clocks of a guest. They are in shared memory, so the guest can read them without a ptrace stop.
+//! The virtual clocks of a guest (a supervised program). They are in memory that the supervisor shares with the guest,
+//! so the guest can read them without a ptrace stop.
+//!
+//! *Virtual time* is the time that the supervisor's caller sets. The guest's wall clock and monotonic clock follow it,
+//! but can be slightly ahead, because each read advances the clock.
 
 use std::io;
 use std::time::Duration;
@@ -10,24 +14,27 @@ use crate::WALL_CLOCK_ORIGIN;
 // Offsets in the shared memory. The first page holds code, and both clocks count nanoseconds.
 pub const WALL_CLOCK_SHM_OFFSET: usize = 4096;
 pub const MONOTONIC_CLOCK_SHM_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 8;
+/// The offset of a counter of the remaining clock reads. It starts at [`MAX_UNTRACED_READS`] at each virtual time.
 pub const READS_LEFT_OFFSET: usize = WALL_CLOCK_SHM_OFFSET + 16;
 /// The offset of the scratch space, where the supervisor stores arguments for a guest's system calls.
 pub const SCRATCH_OFFSET: usize = 8192;
 
-/// The number of nanoseconds by which each read advances a clock. It exceeds one microsecond for two reasons: programs
-/// use microsecond timestamps as unique IDs, and .NET keeps doubling a calibration loop until the loop takes more than
-/// one microsecond. A larger tick would put the clocks further ahead of virtual time.
+/// The number of nanoseconds by which each read advances a clock. It exceeds one microsecond for two reasons. Programs
+/// use microsecond timestamps as unique IDs. Also, .NET keeps doubling a calibration loop until the loop takes more
+/// than one microsecond. A larger tick would put the clocks further ahead of virtual time.
 pub const TICK_NANOS: i64 = 1100;
 
-/// The number of clock reads at one virtual time after which a thread is assumed to be spinning on the clock, and is
-/// delayed. Handling a message takes tens of reads. A larger limit would make such loops slower to simulate.
+/// The number of times that a guest may read its clocks without a ptrace stop at one virtual time. After that, the
+/// reading thread is assumed to be spinning on the clock, and is delayed. Handling a message takes tens of reads. A
+/// larger limit would make spin loops slower to simulate.
 const MAX_UNTRACED_READS: i64 = 500;
 
 /// Timeouts expire on multiples of this duration, which is Linux's default timer slack. Timers that are close together
 /// therefore expire simultaneously, in an order determined by the seed.
 pub const RESOLUTION: Duration = Duration::from_micros(50);
 
-/// The monotonic clock at virtual time zero. Some runtimes treat a time near zero as "never".
+/// The monotonic clock at virtual time zero. It does not start at zero, because some runtimes treat a time near zero as
+/// "never".
 const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
 
 /// The time at which a timeout expires.
@@ -35,7 +42,8 @@ const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
 pub enum Deadline {
     /// A virtual time.
     At(Duration),
-    /// A wall-clock time. The corresponding virtual time depends on the guest's clock offset.
+    /// A wall-clock time. The corresponding virtual time depends on the offset of the guest's wall clock, which can
+    /// change during the wait.
     Wall(Duration),
 }
 
@@ -101,7 +109,7 @@ impl Clock {
         }
     }
 
-    /// Reads the clock `id` and advances it by one tick, just like the guest's vDSO replacement.
+    /// Reads the clock `id` and advances it by one tick, just as a read by the guest itself does.
     pub fn read(&self, id: i32) -> Duration {
         let offset = if is_wall_clock(id) {
             WALL_CLOCK_SHM_OFFSET
@@ -145,7 +153,8 @@ impl Clock {
         }
     }
 
-    /// Returns the first multiple of [`RESOLUTION`] after a deadline.
+    /// Returns the virtual time at which a timeout actually expires, which is the first multiple of [`RESOLUTION`]
+    /// after its deadline.
     pub fn expiry(&self, deadline: Deadline) -> Duration {
         let (time, step) = (self.time_of(deadline), RESOLUTION.subsec_nanos());
         Duration::new(time.as_secs(), (time.subsec_nanos() / step + 1) * step)

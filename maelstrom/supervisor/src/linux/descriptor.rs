@@ -1,4 +1,5 @@
-//! Duplicates of a guest's file descriptors. The supervisor polls them to find out whether a system call would block.
+//! Duplicates of the file descriptors of a guest (a supervised program). The supervisor polls them to find out whether
+//! a system call would block.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -17,9 +18,9 @@ pub struct Descriptor {
     _barrier: Option<ForkBarrier>,
 }
 
-/// A guard whose destructor waits until concurrent forks have finished. When another thread forks, the child briefly
-/// inherits every duplicated descriptor. That extra reference would delay the end-of-file after the guest closes its
-/// own descriptor.
+/// A guard whose destructor waits until concurrent forks have finished. When another thread of the supervisor's process
+/// forks, the child briefly inherits every duplicate. If the guest closed its end of a pipe or socket during that time,
+/// the child's reference would keep the end open, and the peer would see the end-of-file late.
 struct ForkBarrier;
 
 impl Drop for ForkBarrier {

@@ -1,4 +1,5 @@
-//! Patches a guest's code for simulation. A program is patched after `execve`, and a library when it is mapped.
+//! Patches the code of a guest (a supervised program) for simulation. A program is patched after `execve`, and a
+//! library when it is mapped.
 
 use std::fs::File;
 use std::io;
@@ -30,6 +31,8 @@ pub fn path_for_guest(file: &File) -> String {
 impl Guest {
     /// Sets up virtual clocks and randomness in a program that is stopped before its first instruction.
     pub(super) fn prepare_program(&mut self, tracee: Tracee) -> Result<(), Abort> {
+        // Make the program open and map the supervisor's shared memory, which holds the clocks and the replacements for
+        // the vDSO functions.
         let path = path_for_guest(self.clock.memory.file()) + "\0";
         let mut injector = Injector::new(tracee)?;
         // Store the path below the stack pointer, where the stack is still unused.
@@ -74,8 +77,8 @@ impl Guest {
         }
     }
 
-    /// Makes system calls and reads of the CPU's timestamp counter trap in the guest's first process. Child processes
-    /// inherit both settings.
+    /// Installs two traps in the guest's first process: one for reads of the CPU's timestamp counter, and a seccomp
+    /// filter for system calls. Child processes inherit both.
     pub(super) fn install_traps(&mut self, tracee: Tracee, filter: Filter) -> Result<(), Abort> {
         let mut injector = Injector::new(tracee)?;
         let trap_counter_arguments = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
@@ -95,7 +98,8 @@ impl Guest {
         Ok(injector.finish()?)
     }
 
-    /// Handles an executable `mmap`. If it maps libstdc++, the implementation of `random_device` is replaced.
+    /// Handles an executable `mmap`. If it maps libstdc++, the implementation of `random_device` is replaced with code
+    /// that returns seeded random numbers.
     pub(super) fn handle_executable_mmap(&mut self, id: Id) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
         let [_, length, _, flags, fd, offset] = arguments;
@@ -201,7 +205,8 @@ impl Injector {
         })
     }
 
-    /// Executes a system call in the guest, and returns its result.
+    /// Executes a system call in the guest. The inner result is that of the system call, and the outer one reports a
+    /// failure to inject it.
     fn call(&mut self, call: Sysno, arguments: &[u64]) -> Result<io::Result<u64>, Abort> {
         self.tracee
             .set_registers(self.saved_registers.with_call(call, arguments))?;

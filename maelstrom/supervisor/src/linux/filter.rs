@@ -1,7 +1,8 @@
 //! The seccomp filter, which lists the system calls that go straight to the kernel without a ptrace stop.
 //!
-//! These calls do not block, and do not reveal time, randomness, real IDs or real paths. Every other call traps to the
-//! supervisor, so an unexpected call never reaches the kernel.
+//! These calls are *untraced*. They do not normally block, and do not reveal time, randomness, real process IDs or real
+//! paths to the guest (the supervised program). Every other call is *traced*: it traps to the supervisor, so an
+//! unexpected call never reaches the kernel.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -44,8 +45,8 @@ const UNTRACED: &[Sysno] = &[
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Filter {
     Standard,
-    /// The filter for a guest with non-blocking standard input. Reads from standard input are not traced, but access to
-    /// its flags is.
+    /// The filter for a guest with non-blocking standard input. Reads from standard input are not traced, but `fcntl`
+    /// calls on it are, because they could reveal that it is non-blocking.
     PolledStdin,
 }
 
@@ -91,9 +92,11 @@ fn compile(filter: Filter) -> Result<BpfProgram, BackendError> {
         argument(1, Ne, libc::F_SETPIPE_SZ)?,
         argument(1, Ne, libc::F_SETFL)?,
     ];
+    // Each of these calls is untraced if all of its conditions hold.
     let mut conditional_rules = vec![
-        // A short write to a standard stream is atomic, so the watchdog can interrupt it without side effects if the
-        // pipe is full. Tracing these writes would add several stops per message.
+        // Do not trace short writes to a standard stream, because that would add several stops per message. Such a
+        // write blocks if the pipe is full. It is atomic, however, so the supervisor's watchdog thread can interrupt it
+        // without side effects.
         (
             write,
             vec![argument(0, Le, 2)?, argument(2, Le, libc::PIPE_BUF as i32)?],

@@ -1,4 +1,7 @@
-//! The state of one guest, and the implementation of its public methods.
+//! The state of one guest (a supervised program), and the implementation of its public methods.
+//!
+//! A guest sees *virtual IDs*, which are derived from the seed, instead of the kernel's real process and thread IDs. A
+//! guest is *suspended* for some virtual time if it keeps running or printing without becoming idle.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -24,8 +27,8 @@ use super::thread::{Abort, Id, Process, Thread};
 use super::{SharedState, denied_error, system_error};
 use crate::Error;
 
-/// The virtual ID of the first process's parent. It is not 1, because a process whose parent ID is 1 would conclude
-/// that it has been orphaned.
+/// The parent ID that the guest's first process sees. It is not 1, because a process whose parent ID is 1 would
+/// conclude that it has been orphaned.
 pub const EXTERNAL_PARENT_ID: Id = FIRST_ID_RANGE.start - 1;
 
 /// The virtual ID of the process that adopts orphans.
@@ -43,11 +46,12 @@ pub struct Guest {
     pub(super) threads: BTreeMap<Id, Thread>,
     pub(super) processes: BTreeMap<Id, Process>,
     pub(super) timers: Timers,
-    /// Set while the guest is a Go program that waits for its input in the network poller.
+    /// `Some` while the guest is a Go program that waits for its standard input in Go's network poller.
     pub(super) poller: Option<Poller>,
-    /// Set if threads may be paused in the middle of their work.
+    /// `Some` if threads may be paused in the middle of their work.
     pub(super) preemption: Option<Preemption>,
     pub(super) first_process: Id,
+    /// The most recently assigned virtual ID.
     pub(super) last_id: Id,
     seed: u64,
     /// The source of the guest's random bytes.
@@ -64,10 +68,11 @@ pub struct Guest {
     /// Whether the guest has called `listen` on any socket.
     pub(super) has_listened: bool,
     pub(super) has_created_real_files: bool,
-    /// The ports that the guest requested for its sockets, which differ from the real ports.
+    /// The port that the guest requested for each socket. The socket is really bound to an arbitrary free port.
     pub(super) ports: BTreeMap<Inode, u16>,
     pub(super) exit_status: Option<ExitStatus>,
     pub(super) refused_calls: BTreeSet<&'static str>,
+    /// The number of ptrace stops so far.
     pub(super) stops: u64,
 }
 
@@ -161,8 +166,8 @@ impl Guest {
 
     pub fn run(&mut self, now: Duration) -> Result<(), Error> {
         if now > self.clock.now() {
-            // Reseed the generators at each new virtual time. A cold cache can change how much randomness a guest
-            // consumes during startup, and that must not affect the rest of the run.
+            // Reseed the generators at each new virtual time. A cold cache on disk, such as a build cache, can change
+            // how much randomness a guest consumes during startup, and that must not affect the rest of the run.
             let key = self.seed ^ (now.as_nanos() as u64).wrapping_mul(0xd134_2543_de82_ef95);
             self.entropy_rng = Xoshiro256PlusPlus::seed_from_u64(key);
             self.scheduler_rng = Xoshiro256PlusPlus::seed_from_u64(!key);
@@ -220,7 +225,8 @@ impl Guest {
     }
 
     fn kill(&mut self) {
-        // Preserve the exit status, because a kill by the supervisor must not be reported as the guest's own exit.
+        // Killing the first process would set the exit status, so restore the status afterward. A kill by the
+        // supervisor must not be reported as the guest's own exit.
         let exit_status = self.exit_status;
         while let Some(thread) = self.threads.values().next() {
             self.terminate_process(thread.process);

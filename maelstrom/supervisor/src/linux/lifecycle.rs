@@ -1,4 +1,7 @@
 //! Handles the creation and termination of threads and processes.
+//!
+//! A *guest* is a supervised program. It sees *virtual IDs* (`Id`) instead of the kernel's real process and thread IDs.
+//! The *leader* of a process is its main thread, whose ID is also the process ID.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -14,7 +17,8 @@ use super::preempt::breakpoints::Breakpoints;
 use super::thread::{Abort, Event, HandlerResult, Id, Outcome, Process, Resume, Thread, Wait};
 use super::unsupported_error;
 
-/// The interval, in real time, at which the supervisor polls an `execve` that has to terminate other threads.
+/// The interval, in real time, at which the supervisor polls for the completion of an `execve` in a multithreaded
+/// process.
 const EXEC_POLL_INTERVAL: Duration = Duration::from_micros(100);
 
 impl Guest {
@@ -69,7 +73,7 @@ impl Guest {
             self.add_process(new_id, new_tracee, creator, self.processes[&creator].group)?;
             *self.breakpoints(new_id) = self.breakpoints(id).clone();
         }
-        // The kernel has stored the real ID at these addresses, so overwrite it.
+        // The kernel has stored the real ID at these addresses, so overwrite it with the virtual ID.
         if has_flag(libc::CLONE_PARENT_SETTID) {
             tracee.write_i32(parent_tid_address, new_id)?;
         }
@@ -130,7 +134,8 @@ impl Guest {
             .collect();
         loop {
             for tracee in &tracees {
-                // An error means that the thread is gone, or has taken over the leader's ID.
+                // An error means that the thread's ID no longer exists. Either the thread is gone, or it called
+                // `execve` and has taken over the leader's ID.
                 let Ok(stop) = tracee.try_wait() else {
                     continue;
                 };
@@ -182,10 +187,11 @@ impl Guest {
         Ok(Outcome::Gone)
     }
 
-    /// Kills a process unless it is exiting already, reaps its threads and notifies its parent.
+    /// Kills a process, reaps its threads and notifies its parent. This is also called for a process that is already
+    /// exiting.
     pub(super) fn terminate_process(&mut self, process: Id) {
         if let Some(leader) = self.threads.get(&process) {
-            // This does not change the status of a process that is exiting.
+            // If the process is already exiting, the signal does not change its exit status.
             let _ = leader.tracee.signal_process(libc::SIGKILL);
         }
         // Reap in descending ID order, because the kernel reports the leader, which has the lowest ID,
@@ -224,7 +230,8 @@ impl Guest {
         });
     }
 
-    /// Removes a reaped thread, whose real ID is no longer valid. If it led a process, records the exit status.
+    /// Removes a reaped thread, whose real ID is no longer valid. If it was the leader of a process, records the exit
+    /// status.
     pub(super) fn remove_reaped_thread(&mut self, tracee: Tracee, status: ExitStatus) {
         self.threads.retain(|_, thread| thread.tracee != tracee);
         for (id, process) in &mut self.processes {

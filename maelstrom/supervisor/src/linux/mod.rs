@@ -37,10 +37,11 @@ use mounts::Mounts;
 use preempt::points::SyncPointCache;
 use watchdog::Watchdog;
 
-/// The state that a supervisor shares with its guests. Holding it in an `Rc` makes a guest `!Send`, which keeps the
-/// guest on the thread that traces it.
+/// The state that a supervisor shares with its guests (the programs that it runs). Holding it in an `Rc` makes a guest
+/// `!Send`, which keeps the guest on the thread that traces it.
 struct SharedState {
     watchdog: Watchdog,
+    /// The CPU time that a thread may use between two ptrace stops.
     max_cpu_time: Duration,
     mounts: RefCell<Mounts>,
     preemption_enabled: Cell<bool>,

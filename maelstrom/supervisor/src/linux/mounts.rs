@@ -1,4 +1,5 @@
-//! Mounted directories, which guests see under a fixed path, and the virtual timestamps of their files.
+//! Mounted directories, and the virtual timestamps of their files. A *mounted directory* is a real directory that
+//! guests (supervised programs) see under a fixed path.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
@@ -68,7 +69,7 @@ struct Mount {
 #[derive(Default)]
 pub struct Mounts {
     mounts: Vec<Mount>,
-    /// The directory to which temporary files in `/tmp` are redirected.
+    /// The directory to which temporary files in `/tmp` are redirected, or `None` if they are not redirected.
     pub temporary_directory: Option<PathBuf>,
     /// The names of the redirected files.
     redirected_names: BTreeSet<OsString>,
@@ -89,7 +90,7 @@ impl Mounts {
         Ok(())
     }
 
-    /// Sets the timestamps of existing files to virtual time zero.
+    /// Gives `path` and all files below it virtual timestamps, which are the wall-clock time at virtual time zero.
     fn register_existing_files(&mut self, path: &Path) -> io::Result<()> {
         let file = path.symlink_metadata()?;
         self.files
@@ -144,8 +145,8 @@ impl Mounts {
         }
     }
 
-    /// Records that `path` was added to or removed from its parent directory. Returns whether that directory is
-    /// mounted.
+    /// Records that `path` was added to or removed from its parent directory. Returns whether the parent is, or is
+    /// inside, a mounted directory.
     pub fn record_entry_change(&mut self, path: &Path, now: Duration) -> bool {
         let Some(directory) = path.parent().and_then(|parent| parent.metadata().ok()) else {
             return false;

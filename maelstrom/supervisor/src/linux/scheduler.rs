@@ -1,6 +1,9 @@
-//! Runs the threads of a guest one at a time, in an order determined by the seed.
+//! Runs the threads of a guest (a supervised program) one at a time, in an order determined by the seed.
 //!
-//! A thread's *time slice* lasts from the moment it is scheduled until it yields, blocks or exits.
+//! A thread's *time slice* lasts from the moment it is scheduled until it yields, blocks or exits. If preemption is
+//! enabled, a thread can also be *paused* for a short virtual time in the middle of its work (see module `preempt`).
+//! The *watchdog* is a supervisor thread that interrupts a guest thread if it runs or blocks for too long without a
+//! ptrace stop.
 
 use std::io;
 use std::time::Duration;
@@ -23,8 +26,9 @@ use super::thread::{
 use super::watchdog::Alarm;
 use crate::Error;
 
-/// A guest is suspended after this many context switches, or this many bytes of output, at one virtual time. Otherwise,
-/// threads that keep waking each other or keep printing would prevent virtual time from advancing.
+/// A whole guest is *suspended* for some virtual time after this many context switches, or this many bytes of output,
+/// at one virtual time. Otherwise, threads that keep waking each other or keep printing would prevent virtual time from
+/// advancing.
 const MAX_SWITCHES: u32 = 1000;
 const MAX_OUTPUT_BYTES: usize = 1 << 20;
 
@@ -33,9 +37,9 @@ const MAX_OUTPUT_BYTES: usize = 1 << 20;
 /// simulation.
 const MAX_SUSPENSION: Duration = Duration::from_millis(50);
 
-/// If several threads are runnable, the scheduled thread is preempted at its next write to a standard stream with
-/// probability 1/N, where N is this number. This exposes races around logging and sending. Each such preemption costs
-/// several ptrace stops, because these writes are not normally traced.
+/// If several threads are runnable, the scheduled thread is made to yield at its next write to a standard stream with
+/// probability 1/N, where N is this number. This exposes races around logging and sending. Each such yield costs
+/// several ptrace stops, because these writes normally bypass the supervisor.
 const PREEMPTION_ODDS: u32 = 4;
 
 /// The number of times that a thread may poll or yield without blocking. Event loops do so a few times per message. A
@@ -57,9 +61,11 @@ struct TimeSlice {
     has_filled_pipe: bool,
     /// The number of output bytes that were buffered when the time slice began.
     initial_output_len: usize,
+    /// The remaining number of places at which the thread may be paused in this time slice.
     opportunities: PauseOpportunities,
-    /// The standard stream that the kernel is writing to, if the thread may be paused afterwards.
+    /// The descriptor (1 or 2) of the write that the kernel is executing, if the thread may be paused after that write.
     pending_write: Option<u64>,
+    /// The thread's registers at each watchdog interrupt, which show whether it is spinning.
     samples: RegisterSamples,
 }
 
@@ -251,7 +257,9 @@ impl Guest {
                 return self.interrupt_sleep(id, end, address);
             }
             Resume::Interrupt => {
-                // Run `getuid` instead of the guest's own call, which could block or contain a virtual ID.
+                // The thread has to pass through a system call before that call can be reported as interrupted. Run the
+                // harmless `getuid`, because the guest's own call could block, or contain a simulated process ID that
+                // the kernel does not know.
                 self.execute_call(id, Sysno::getuid, &[])?;
                 return Ok(Outcome::Continue(Resume::InterruptAfterAttempt));
             }
@@ -305,7 +313,8 @@ impl Guest {
                     }
                 }
                 Stop::Call => {
-                    // The bitwise complement distinguishes this location from the one before the write.
+                    // `maybe_pause` takes a number that identifies the location. `stream` stands for the location
+                    // before the write, and `!stream` for the location after it.
                     if let Some(stream) = time_slice.pending_write.take()
                         && let Some(pause) = self.maybe_pause(
                             id,
@@ -330,17 +339,18 @@ impl Guest {
         }
     }
 
-    /// Decides whether the time slice ends before a write to a standard stream, and returns the outcome if so. The
-    /// decision does not depend on the pipe capacity, because the pipes fill up long before [`MAX_OUTPUT_BYTES`] is
-    /// reached.
+    /// Decides whether the time slice ends before a write to a standard stream, and returns the outcome if so.
+    ///
+    /// The limit [`MAX_OUTPUT_BYTES`] is only certain to be checked once the thread has filled a pipe. Any pipe fills
+    /// up long before that limit, so the decision does not depend on the pipe's capacity.
     fn check_yield_before_write(
         &mut self,
         id: Id,
         stream: u64,
         time_slice: &mut TimeSlice,
     ) -> Option<Outcome> {
-        // Drain the pipes first. A write to a full pipe is restarted, so the thread could be paused twice at the same
-        // write.
+        // Drain the pipes first. Otherwise, a write to a full pipe would be restarted, and the thread could be paused
+        // twice at the same write.
         if time_slice.has_filled_pipe || time_slice.opportunities.any_remain() {
             self.streams.drain();
         }
@@ -420,7 +430,8 @@ impl Guest {
         let thread = self.thread(id);
         let tracee = thread.tracee;
         tracee.set_registers(thread.registers.with_restart())?;
-        // The next stop is at the entry of the thread's own call.
+        // The thread executes its system call instruction again, so this stops at the entry of that call, not at its
+        // exit.
         self.finish_call(tracee)?;
         self.execute_call(id, call, arguments)
     }

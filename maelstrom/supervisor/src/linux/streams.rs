@@ -1,8 +1,8 @@
-//! The pipes of a guest's standard streams.
+//! The pipes for the standard streams of a guest (a supervised program).
 //!
-//! The stdin pipe is shrunk to the same capacity as the pipes that the guest creates. The stdout and stderr pipes keep
-//! the kernel's larger default capacity, which is faster. A guest cannot observe that capacity, because a full output
-//! pipe is drained immediately.
+//! The stdin pipe is shrunk to a fixed capacity of two pages, like every pipe that the guest creates, so that runs are
+//! reproducible. The stdout and stderr pipes keep the kernel's larger default capacity, which is faster. A guest cannot
+//! observe that capacity, because a full output pipe is drained immediately.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, PipeReader, PipeWriter, Write};
@@ -29,6 +29,7 @@ pub struct Streams {
 pub struct Output {
     pub pipe: PipeReader,
     stat: Stat,
+    /// The output that has been collected, but not yet taken by the supervisor's caller.
     pub bytes: Vec<u8>,
 }
 

@@ -1,4 +1,4 @@
-//! The threads and processes of a guest, and the events that a thread can wait for.
+//! The threads and processes of a guest (a supervised program), and the events that a thread can wait for.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -17,7 +17,7 @@ use super::preempt::Pause;
 use super::preempt::breakpoints::Breakpoints;
 use crate::Error;
 
-/// A virtual thread or process ID, as the guest sees it.
+/// A virtual thread or process ID, which the guest sees instead of the kernel's real ID.
 pub type Id = i32;
 
 pub struct Process {
@@ -28,7 +28,8 @@ pub struct Process {
     pub group: Id,
     /// The exit status, if the process has exited but its parent has not waited for it yet.
     pub status: Option<ExitStatus>,
-    /// The addresses of the system call instructions that have already been considered for a fast path.
+    /// The addresses of the system call instructions that the supervisor has already inspected, to see whether they can
+    /// be patched to use a fast path for Go's runtime.
     pub inspected_call_sites: BTreeSet<u64>,
     pub breakpoints: Breakpoints,
     /// Whether a signal was sent to the process since the scheduler last chose a thread.
@@ -42,7 +43,7 @@ pub struct Thread {
     pub registers: Registers,
     pub state: State,
     pub pending_signals: PendingSignals,
-    /// The address of the futex that the kernel clears when the thread exits.
+    /// The address of the futex that the kernel clears when the thread exits, or 0 if there is none.
     pub exit_futex: u64,
     /// The number of times that the thread has polled or yielded since it last blocked.
     pub idle_polls: u32,
@@ -51,6 +52,7 @@ pub struct Thread {
     /// A read-write descriptor for the named pipe that the thread is opening. It is set once another thread opens the
     /// opposite end.
     pub fifo: Option<Descriptor>,
+    /// The latest pause that preemption has imposed on the thread, which may be over.
     pub pause: Option<Pause>,
 }
 
@@ -94,7 +96,9 @@ impl Thread {
 /// The cached state of a thread's pending signals. Querying the kernel is slow.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum PendingSignals {
+    /// No signal is pending.
     None,
+    /// A signal may be pending, so the kernel has to be queried.
     Possible,
     /// All pending signals are blocked, which cannot change until the thread runs.
     Blocked,
@@ -112,7 +116,7 @@ pub enum Resume {
     Proceed,
     /// The system call returns this result.
     Return(i64),
-    /// The supervisor handles the system call again.
+    /// The supervisor handles the system call again, while the thread stays stopped.
     Retry,
     /// The thread executes its system call instruction again.
     Restart,
@@ -131,7 +135,7 @@ pub enum Resume {
     FinishClone(Id),
     /// The thread executes the original instruction under the breakpoint at this address.
     PassBreakpoint(u64),
-    /// The thread resumes a spin loop at the arbitrary instruction where the watchdog interrupted it.
+    /// The thread resumes a spin loop at the arbitrary instruction where the supervisor interrupted it.
     Spin,
 }
 
@@ -148,8 +152,8 @@ pub struct Wait {
     pub on_event: Resume,
     pub deadline: Option<Deadline>,
     pub on_timeout: Resume,
-    /// `None` if signals do not end the wait. With [`Resume::Proceed`], the kernel finds the signal
-    /// and interrupts or restarts the real call by its usual rules.
+    /// How to resume the thread after a signal, or `None` if signals do not end the wait. With [`Resume::Proceed`], the
+    /// kernel finds the signal and interrupts or restarts the real call by its usual rules.
     pub on_signal: Option<Resume>,
     /// The signals that are blocked during the wait, if the call replaces the thread's mask.
     pub signal_mask: Option<u64>,
@@ -247,6 +251,7 @@ pub enum Abort {
     Errno(i32),
     /// The thread's process is exiting.
     Exiting,
+    /// The guest cannot be simulated any further.
     Fatal(Error),
 }
 

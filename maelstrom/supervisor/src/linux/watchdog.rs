@@ -1,8 +1,8 @@
 //! Interrupts a running thread that does not return control to the supervisor.
 //!
-//! The supervisor waits for the next ptrace stop of a guest without a timeout. The watchdog runs on a separate thread
-//! and periodically samples the running guest thread. To interrupt that thread, the watchdog sends it a `SIGSTOP`,
-//! which the supervisor intercepts.
+//! The supervisor waits for the next ptrace stop of a guest (a supervised program), and this wait has no timeout. The
+//! watchdog runs on a separate thread and periodically samples the running guest thread. To interrupt that thread, the
+//! watchdog sends it a `SIGSTOP`, which the supervisor intercepts.
 //!
 //! A *step* lasts from resuming a guest thread until its next ptrace stop. An *instant* is one call to `Guest::run`,
 //! during which virtual time does not advance.
@@ -22,7 +22,7 @@ use super::kernel::tracee::{Stop, Tracee};
 const INSTANT_LIMIT_FACTOR: u32 = 2;
 
 /// The CPU time in one step after which [`Alarm::Computing`] is raised, if that alarm is enabled. The kernel counts CPU
-/// time in units of 10 ms, and a message handler takes far less.
+/// time in units of 10 ms, and a typical message handler takes far less than one unit.
 const COMPUTING_ALARM_THRESHOLD: Duration = Duration::from_millis(20);
 
 /// The real time for which a thread may sleep in one system call.
@@ -36,11 +36,11 @@ const MIN_INTERVAL: Duration = Duration::from_micros(200);
 /// The reason why the watchdog interrupted a thread.
 #[derive(Clone, Copy)]
 pub enum Alarm {
-    /// An untraced `write` waits for room in a pipe.
+    /// A `write` that bypassed the supervisor is blocked on a full pipe.
     FullPipe,
     /// The thread has been running for a while, and might be spinning on a lock.
     Computing,
-    /// The thread has used this much CPU time, which exceeds the limit.
+    /// The CPU time limit per step or per instant was reached. The field is the CPU time used.
     Spin(Duration),
     /// The thread has been asleep in a system call for too long.
     Blocked,

@@ -1,4 +1,7 @@
 //! Tests that system calls behave as on Linux, but in virtual time.
+//!
+//! A *guest* is a supervised program. Most tests run a named case of `programs/calls.c`, which prints lines of the form
+//! `CALL RESULT at MILLISECONDS`. The milliseconds are virtual time since the program started.
 
 use std::collections::BTreeSet;
 
@@ -20,6 +23,7 @@ fn seed_determines_random_bytes_and_ids() {
     }
     let [first, replay, other] = [1, 1, 2].map(|seed| guest_output(case_command("entropy"), seed));
     assert_eq!(first, replay);
+    // The first four values come from `getrandom`, `/dev/urandom`, `AT_RANDOM` and `getpid`.
     for (first_value, other_value) in first.split_whitespace().zip(other.split(' ')).take(4) {
         assert_ne!(first_value, other_value);
     }
@@ -30,6 +34,7 @@ fn seed_determines_thread_order() {
     if !can_trace() {
         return;
     }
+    // Two threads each write their letter, `a` or `b`, twice.
     let orders = || Vec::from_iter((0..60).map(|seed| guest_output(case_command("race"), seed)));
     let first = orders();
     assert_eq!(first, orders());
@@ -70,6 +75,8 @@ fn signals_interrupt_waits() {
     assert_case_prints("signals", &expected);
 }
 
+/// `waitpid` and `waitid` must accept and return the virtual (simulated) process ID that `fork` returned. The first
+/// child exits with status 7, and the second is killed by signal 15.
 #[test]
 fn children_are_awaited_by_virtual_id() {
     if !can_trace() {
@@ -86,6 +93,7 @@ fn large_pipe_and_socket_writes_complete() {
     assert_case_prints("transfers", &["received 1048576 at 0"; 2]);
 }
 
+/// The program reads the clock in a loop until 100 ms have passed, and then calls `poll` in a loop until 200 ms.
 #[test]
 fn busy_loops_advance_virtual_time() {
     if !can_trace() {
@@ -94,6 +102,7 @@ fn busy_loops_advance_virtual_time() {
     assert_case_prints("busy", &["clock 0 at 100", "poll 0 at 200"]);
 }
 
+/// The main thread holds the lock for one second, while another thread waits for it.
 #[test]
 fn priority_inheritance_lock_is_handed_over() {
     if !can_trace() {
@@ -102,6 +111,7 @@ fn priority_inheritance_lock_is_handed_over() {
     assert_case_prints("inheritance", &["locked 0 at 1000"]);
 }
 
+/// The main thread exits, and another thread then executes `echo executed`.
 #[test]
 fn exec_works_after_main_thread_exits() {
     if !can_trace() {
@@ -131,6 +141,7 @@ fn slow_pipe_reader_receives_all_data() {
     if !can_trace() {
         return;
     }
+    // The script also checks that `yes` ends when its reader exits, and that 60 virtual seconds have passed.
     let script = "seq 100000 | (sleep 60; wc -l); yes | head -n 1; date +%s";
     assert_eq!(guest_output(shell(script), 1), "100000\ny\n1780000060\n");
 }

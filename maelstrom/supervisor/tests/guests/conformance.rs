@@ -24,6 +24,8 @@ fn native_output(command: &mut Command) -> String {
     stdout
 }
 
+/// Asserts that each test case in `program` prints the same natively and in simulation. Without arguments, the program
+/// lists its cases.
 fn assert_conforms(program: &Path) {
     let cases = native_output(&mut Command::new(program));
     assert_ne!(cases, "");
@@ -67,7 +69,7 @@ fn waits_and_timers_conform() {
 }
 
 /// Root is exempt from permission checks and resource limits, so when run as root, this test repeats the affected tests
-/// as an unprivileged user.
+/// as an unprivileged user. These are the three tests above, and the two pipe tests in module `isolation`.
 #[test]
 fn tests_pass_without_privileges() {
     if !can_trace() {

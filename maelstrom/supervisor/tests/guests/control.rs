@@ -1,4 +1,5 @@
-//! Tests the interface that controls a guest: input, clocks, termination and errors.
+//! Tests the interface that controls a guest (a supervised program): input, clocks, termination and errors.
+//! `case_command` runs a named case of `programs/calls.c`.
 
 use std::io::ErrorKind;
 use std::os::unix::process::ExitStatusExt;
@@ -61,6 +62,7 @@ fn multithreaded_crash_is_reported() {
     if !can_trace() {
         return;
     }
+    // The program starts a second thread and then calls `abort`, which raises signal 6.
     let mut guest = start_guest(case_command("crash"), 0);
     run_to_completion(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().signal(), Some(6));
@@ -74,6 +76,7 @@ fn endless_output_does_not_stall_virtual_time() {
     let mut guest = start_guest(case_command("flood"), 0);
     guest.run(Duration::ZERO).unwrap();
     assert!(guest.take_stdout().len() > 1 << 20);
+    // The guest has been suspended until a later virtual time.
     assert!(guest.next_wake().unwrap() > Duration::ZERO);
 }
 
@@ -97,6 +100,7 @@ fn exceeding_cpu_budget_is_an_error() {
     if !can_trace() {
         return;
     }
+    // The program alternates between computing and sleeping for 1 µs, so virtual time advances, but very slowly.
     let result = run_with_low_cpu_limits("crawl");
     assert!(matches!(result, Err(Error::Busy { .. })), "{result:?}");
 }
@@ -118,13 +122,15 @@ fn refused_call_is_recorded() {
     if !can_trace() {
         return;
     }
+    // The program exits with status 3 if `io_uring_setup` fails with `ENOSYS`.
     let mut guest = start_guest(case_command("refused"), 0);
     run_to_completion(&mut guest).unwrap();
     assert_eq!(guest.exit_status().unwrap().code(), Some(3));
     assert_eq!(guest.refused_calls(), ["io_uring_setup"]);
 }
 
-/// A script that starts a process in a new session. That process prints its real ID, and then waits for input.
+/// A script that starts a process in a new session. That process prints its real (not simulated) process ID, and then
+/// waits for input.
 const DETACHED_PROCESS_SCRIPT: &str =
     "setsid sh -c 'read id rest < /proc/self/stat; echo $id; read line'; true";
 

@@ -1,4 +1,8 @@
 //! Tests that the Go optimizations reduce the number of ptrace stops, and are invisible to the program.
+//!
+//! The guest (the supervised program) is `programs/input.go`. It prints `tick` at startup, and then echoes its input in
+//! the way that its argument selects. The main optimization makes standard input non-blocking, so that the program
+//! waits in Go's network poller. It does not apply if a shell starts the program.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,7 +15,8 @@ use crate::{can_trace, compile, is_installed, shell, start_guest};
 
 const LINE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time limit for echoing a line. It is far shorter than the extended sleep of the Go runtime's monitor thread.
+/// The time limit for echoing a line. The supervisor lets Go's monitor thread sleep for up to a second longer than
+/// requested. This limit is far shorter, so a test fails if a reply has to wait for that sleep.
 const REPLY_DEADLINE: Duration = Duration::from_millis(150);
 
 fn program() -> Option<&'static Path> {
@@ -70,6 +75,8 @@ fn stdin_poller_halves_ptrace_stops() {
     );
 }
 
+/// Each case uses descriptor 0 without `os.Stdin`, changes its mode, or starts another program. The echo must still
+/// work, which `measure_stops_per_line` asserts.
 #[test]
 fn direct_stdin_access_sees_blocking_descriptor() {
     if !can_trace() {
@@ -90,6 +97,8 @@ fn direct_stdin_access_sees_blocking_descriptor() {
     }
 }
 
+/// One goroutine blocks its thread in the kernel for an hour. The others must still echo each line in time, which
+/// `measure_stops_per_line` asserts.
 #[test]
 fn blocked_thread_does_not_delay_goroutines() {
     if !can_trace() {
@@ -112,7 +121,8 @@ fn busy_goroutine_does_not_delay_input() {
         guest.write_stdin(b"line\n");
         guest.run(now).unwrap();
         let output = run_until(&mut guest, now + Duration::from_millis(3));
-        // The first line may be late, because the reader is still waiting in the poller when it arrives.
+        // The first line may be late, because the reader is still waiting in the poller when the line arrives, and a
+        // busy runtime rarely checks its poller.
         assert!(number == 1 || output == "line\n", "{number}: {output:?}");
     }
 }

@@ -1,4 +1,9 @@
-//! Tests that a guest has no hidden inputs, and does not disturb real files or other guests.
+//! Tests that a guest (a supervised program) does not depend on the state of the host, and does not disturb real files
+//! or other guests.
+//!
+//! A guest's wall clock starts at 1780000000, which is in the past. `guest_output_with_mount` makes a real directory
+//! available as `/mounted`. `case_command` runs a named case of `programs/calls.c`, which prints lines of the form
+//! `NAME RESULT at MILLISECONDS`.
 
 use std::fs;
 use std::path::Path;
@@ -17,6 +22,7 @@ fn new_file_does_not_look_old() {
         return;
     }
     let directory = TempDir::new();
+    // `find` would print the new directory if it appeared to be more than an hour old.
     let script = format!("find {:?} -mmin +60; echo searched", directory.0);
     assert_eq!(guest_output(shell(&script), 0), "searched\n");
 }
@@ -94,6 +100,7 @@ fn file_creation_is_reported_only_outside_mounts() {
     };
     assert!(!creates_real_files(Path::new("/mounted")));
     assert!(creates_real_files(&unmounted_dir.0));
+    // The file exists now, so the second run only overwrites it.
     assert!(!creates_real_files(&unmounted_dir.0));
 }
 
@@ -125,6 +132,7 @@ fn pipes_have_fixed_capacity() {
         return;
     }
     let size = 2 * rustix::param::page_size();
+    // The program prints the sizes of its three standard streams and of a new pipe.
     let expected = format!("size {size} at 0\n").repeat(4);
     assert_eq!(guest_output(case_command("pipes"), 0), expected);
 }
@@ -139,6 +147,7 @@ fn pipes_are_unaffected_by_exhausted_user_quota() {
     let baseline = run_cases();
     let limit = fs::read_to_string("/proc/sys/fs/pipe-user-pages-soft").unwrap();
     let count = limit.trim().parse::<usize>().unwrap() / 16;
+    // Exhaust the quota with pipes of 16 pages each. The kernel then makes new pipes smaller.
     let _pipes = Vec::from_iter((0..count).map(|_| std::io::pipe().unwrap().0));
     assert!(run_cases() == baseline);
 }

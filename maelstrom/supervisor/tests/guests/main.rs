@@ -1,4 +1,4 @@
-//! Runs real programs under the supervisor.
+//! Runs real programs under the supervisor. A supervised program is called a *guest*.
 
 #![cfg(all(
     target_os = "linux",
@@ -23,8 +23,8 @@ use std::time::Duration;
 
 use eddy_supervisor::{Error, Guest, Supervisor};
 
-/// Reports a skipped test to `make test`. This duplicates `eddy_bench::skip`, because `eddy_bench` depends on this
-/// crate and takes far longer to compile.
+/// Reports a skipped test to `make test`. This duplicates `eddy_bench::skip` instead of calling it, because
+/// `eddy_bench` depends on this crate and takes far longer to compile.
 fn report_skip(reason: &str) {
     let report = format!("{}: {reason}\n", std::thread::current().name().unwrap());
     // The test harness captures `eprint`, but not a direct write.

@@ -1,4 +1,8 @@
 //! Tests that preemption exposes races between handlers, and does not disturb correct programs.
+//!
+//! Each program `programs/races.*` handles every input line in a new thread or goroutine, and replies with the next
+//! value of a shared counter. The replies are correct if each number appears exactly once. Preemption pauses threads in
+//! the middle of their work, so that the handlers overlap.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,10 +16,11 @@ const REQUEST_COUNT: u32 = 100;
 /// The interval between requests. Without preemption, each request is answered long before the next one arrives.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(4);
 
-/// The time limit for answering the last request.
+/// The time that the program gets to start up, and also to answer the last request.
 const REPLY_DEADLINE: Duration = Duration::from_millis(40);
 
-/// The maximum number of seeds to try. A race usually appears within a few seeds, which ends the search.
+/// The maximum number of seeds to try. The search ends at the first seed that shows the race, which is usually one of
+/// the first few.
 const MAX_SEEDS: u64 = 100;
 
 /// The path of one of the `races` programs, and the name of a test case in that program.
@@ -110,6 +115,7 @@ fn spin_on_paused_goroutine_terminates_deterministically() {
     }
     let Some(program) = go_program() else { return };
     let case = Case(program, "spin-lock");
+    // A handler prints `spinning` if it finds the spin lock held, which means that the holder has been paused.
     let (seed, replies) = case.assert_correct_with_overlap(|replies| replies.contains("spinning"));
     assert_eq!(case.collect_replies(seed, true), replies);
 }

@@ -1,4 +1,5 @@
-//! Tests that language runtimes replay exactly, and behave differently with different seeds.
+//! Tests that programs in several languages print the same output for the same seed, and different output for a
+//! different seed.
 
 use std::process::Command;
 

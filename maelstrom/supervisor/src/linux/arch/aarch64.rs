@@ -1,4 +1,7 @@
 //! Registers, system calls and machine code of aarch64.
+//!
+//! A *guest* is a supervised program. Each guest process maps *shared memory* from the supervisor, which holds the
+//! virtual clocks and the assembly code in this file.
 
 use std::io;
 
@@ -11,21 +14,22 @@ use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::aarch64;
 
-/// The address of the shared memory in every guest process. It cannot be below the program, because Go's code starts at
-/// 64 KiB. This address is above the JVM's compressed heap, and below both Go's heap and the shadow memory of
-/// AddressSanitizer. It is valid in a 39-bit address space and with any page size.
+/// The address of the shared memory in every guest process. There is no room below the program, because the code of a
+/// Go program starts at 64 KiB. This address is above the JVM's compressed heap, and below both Go's heap and the
+/// shadow memory of AddressSanitizer. It is valid in a 39-bit address space and with any page size.
 pub const SHARED_ADDRESS: u64 = 0xf_0000_0000;
 
-/// Whether all kernel versions can make a read of the timestamp counter raise `SIGSEGV`. On aarch64, this requires
+/// Whether every kernel version can trap reads of the CPU's timestamp counter with `SIGSEGV`. On aarch64, this requires
 /// Linux 6.12.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = false;
 
-/// The bits of `AT_HWCAP2` that a guest must not see: `HWCAP2_RNG`, because `rndr` cannot be trapped.
+/// The bits of `AT_HWCAP2` that a guest must not see: `HWCAP2_RNG`, because the random number instruction `rndr` cannot
+/// be trapped.
 pub const HIDDEN_HWCAP2: u64 = 1 << 16;
 
 pub const FSTATAT: Sysno = Sysno::fstatat;
 
-/// The architecture-specific system calls that do not have to be traced.
+/// The architecture-specific system calls that go straight to the kernel, without a ptrace stop.
 pub const UNTRACED: &[Sysno] = &[];
 
 /// `brk #0`: stops the thread with `SIGTRAP`.
@@ -34,17 +38,18 @@ pub const TRAP: [u8; 4] = [0, 0, 0x20, 0xd4];
 /// `svc #0; brk #0`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 8] = [0x01, 0, 0, 0xd4, 0, 0, 0x20, 0xd4];
 
-/// On aarch64, libstdc++ gets its random numbers from the kernel, so nothing has to be replaced.
+/// The machine code that replaces libstdc++'s source of random numbers. None is needed on aarch64, where libstdc++ gets
+/// its random numbers from the kernel.
 pub const RANDOM_FUNCTION: Option<&[u8]> = None;
 
-/// The vDSO functions that the code below replaces, in the same order.
+/// The vDSO functions that the assembly code below replaces, in the order of their replacements.
 pub const VDSO_FUNCTIONS: [&str; 3] = [
     "__kernel_clock_gettime",
     "__kernel_gettimeofday",
     "__kernel_getrandom",
 ];
 
-/// The number of functions in the code below.
+/// The number of functions in the assembly code below.
 pub(super) const FUNCTION_COUNT: usize = VDSO_FUNCTIONS.len();
 
 /// The register set that holds the number of the current system call.
@@ -97,7 +102,7 @@ std::arch::global_asm!(
     tick = const clock::TICK_NANOS,
 );
 
-/// Returns a jump to the function with this index in [`VDSO_FUNCTIONS`].
+/// Returns machine code that jumps to the replacement for the function with this index in [`VDSO_FUNCTIONS`].
 pub fn jump_to_shared(index: usize) -> Vec<u8> {
     let (high, low) = (
         (SHARED_ADDRESS >> 32) as u32,
@@ -112,11 +117,13 @@ pub fn jump_to_shared(index: usize) -> Vec<u8> {
     instructions.map(u32::to_le_bytes).concat()
 }
 
-/// Always returns `None`. On aarch64, Go's `runtime.futex` has no stack frame, so it cannot call a fast path.
+/// On x86-64, this returns a patch that makes Go's runtime call a fast path instead of the kernel. On aarch64, it
+/// always returns `None`, because Go's `runtime.futex` has no stack frame and so cannot call another function.
 pub fn fast_path_patch(_code: &[u8], _end: u64) -> Option<(u64, Vec<u8>)> {
     None
 }
 
+/// Always returns `None`, because aarch64 has no legacy system calls such as `poll` or `alarm`.
 pub fn legacy_call(_: Sysno) -> Option<LegacyCall> {
     None
 }
@@ -129,7 +136,8 @@ pub fn legacy_call(_: Sysno) -> Option<LegacyCall> {
 pub struct Registers {
     /// The register set `NT_PRSTATUS`.
     pub general: libc::user_regs_struct,
-    /// Whether the kernel should discard the system call whose number is in `x8`.
+    /// Whether the thread is to be treated as being outside any system call. If so, the kernel does not execute or
+    /// restart the call whose number is in `x8`.
     is_outside_call: bool,
 }
 
@@ -144,10 +152,13 @@ impl Registers {
         Some((NT_ARM_SYSTEM_CALL, number))
     }
 
+    /// Returns the current system call and its arguments in the form that all architectures share, or `None` if the
+    /// call's number is unknown.
     pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
         let [a, b, c, d, e, f, _, _, number, ..] = self.general.regs;
         Some(match Sysno::new(number as u32 as usize)? {
-            // On aarch64, the thread pointer comes before the child's TID pointer. On x86-64, it comes after.
+            // Swap two arguments to get the order of x86-64, where the child's TID pointer comes before the thread
+            // pointer.
             Sysno::clone => (Sysno::clone, [a, b, c, e, d, f]),
             call => (call, [a, b, c, d, e, f]),
         })
@@ -195,7 +206,8 @@ impl Registers {
         self
     }
 
-    /// Sets the result of the current system call. The kernel may still restart the call.
+    /// Sets only the result register of the current system call. Unlike `with_return`, this still lets the kernel
+    /// restart the call.
     pub fn with_result(mut self, result: i64) -> Registers {
         self.general.regs[0] = result as u64;
         self
@@ -214,8 +226,8 @@ impl Registers {
         self
     }
 
-    /// Emulates `code` if it reads the virtual counter or the counter's frequency (1 GHz), and returns the resulting
-    /// registers.
+    /// Emulates the instruction `code` if it reads the timestamp counter (whose value is `counter`) or the counter's
+    /// frequency (1 GHz). Returns the resulting registers, or `None` for any other instruction.
     pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         const MRS_CNTFRQ: u32 = 0xd53b_e000;
         const MRS_CNTVCT: u32 = 0xd53b_e040;

@@ -1,4 +1,5 @@
-//! Finds the atomic instructions in aarch64 code.
+//! Finds the atomic instructions in aarch64 code. The supervisor sets breakpoints around them, so that it can pause a
+//! thread at a lock operation.
 
 /// Matches a kind of instruction. The fields are a bit mask and the expected value of the masked bits.
 struct Pattern(u32, u32);
@@ -16,11 +17,12 @@ impl Pattern {
     }
 }
 
-/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset that
-/// follows it is included too. Returns `None` if the function's length is not a multiple of the instruction size.
+/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset of
+/// the next instruction is included too. Returns `None` if the function's length is not a multiple of the instruction
+/// size.
 pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
-    // Stop before the constants that Go keeps at the end of a function, because a trap would corrupt them.
+    // Stop before the constants that Go keeps at the end of a function, because a breakpoint would corrupt them.
     let mut end = function.len();
     let mut offset = 0;
     while offset < end {
@@ -31,10 +33,11 @@ pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
         } else if is_kind(COMPARE_AND_SWAP) || is_kind(LOAD_EXCLUSIVE) {
             offsets.push(offset);
         } else if is_kind(STORE_EXCLUSIVE) {
-            // Skip the next instruction too, because it is the branch that retries a failed store.
+            // Put the breakpoint after the next instruction, which is the branch that retries a failed store.
             offsets.push(offset + 8);
         } else if is_kind(LOAD_LITERAL) {
-            // A negative offset wraps to a large distance, which is harmless here.
+            // This instruction loads a constant, so the code ends at or before that constant. A negative distance is
+            // read as a large positive one, which leaves `end` unchanged.
             let distance = 4 * (instruction >> 5 & 0x7_ffff) as usize;
             end = end.min(offset + distance);
         }

@@ -33,7 +33,8 @@ pub enum LegacyCall {
     SetTimes(usize),
 }
 
-/// The number of code bytes that [`fast_path_patch`] needs to recognize a call site.
+/// The number of code bytes that [`fast_path_patch`] needs to recognize a system call site in Go's runtime. The patch
+/// redirects such a site to a *fast path*, which handles common cases without a system call.
 pub const CALL_SITE_SIZE: usize = 16;
 
 /// The number of bytes reserved for each function in [`shared_code`].
@@ -51,14 +52,14 @@ unsafe extern "C" {
     safe static eddy_supervisor_code: [u8; CODE_SIZE];
 }
 
-/// Returns the machine code that is mapped at [`SHARED_ADDRESS`]: the replacements for the [`VDSO_FUNCTIONS`], and the
-/// fast paths.
+/// Returns the machine code that is mapped at [`SHARED_ADDRESS`] in every supervised process: the replacements for the
+/// [`VDSO_FUNCTIONS`], and the fast paths.
 pub fn shared_code() -> &'static [u8] {
     &eddy_supervisor_code
 }
 
 impl Registers {
-    /// Returns the system call that the thread is making, unless its number is unknown.
+    /// Returns the system call that the thread is making, or `None` if its number is unknown.
     pub fn call(&self) -> Option<syscalls::Sysno> {
         self.portable_call().map(|(call, _)| call)
     }

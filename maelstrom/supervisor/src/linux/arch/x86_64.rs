@@ -1,4 +1,7 @@
 //! Registers, system calls and machine code of x86-64.
+//!
+//! A *guest* is a supervised program. Each guest process maps *shared memory* from the supervisor, which holds the
+//! virtual clocks and the assembly code in this file.
 
 use std::io;
 
@@ -15,7 +18,7 @@ pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
 /// The address of the shared memory in every guest process. It is lower than the load addresses that linkers choose.
 pub const SHARED_ADDRESS: u64 = 0x10_0000;
 
-/// Whether all kernel versions can make a read of the timestamp counter raise `SIGSEGV`.
+/// Whether every kernel version can trap reads of the CPU's timestamp counter with `SIGSEGV`.
 pub const CAN_ALWAYS_TRAP_COUNTER: bool = true;
 
 /// The bits of `AT_HWCAP2` that a guest must not see.
@@ -23,7 +26,7 @@ pub const HIDDEN_HWCAP2: u64 = 0;
 
 pub const FSTATAT: Sysno = Sysno::newfstatat;
 
-/// The architecture-specific system calls that do not have to be traced.
+/// The architecture-specific system calls that go straight to the kernel, without a ptrace stop.
 pub const UNTRACED: &[Sysno] = &[
     Sysno::arch_prctl,
     Sysno::dup2,
@@ -39,14 +42,15 @@ pub const TRAP: [u8; 1] = [0xcc];
 /// `syscall; int3`: performs one system call and stops.
 pub const CALL_AND_TRAP: [u8; 3] = [0x0f, 0x05, 0xcc];
 
-/// The replacement for a libstdc++ function that uses `rdseed`. It returns 32 bits from `getrandom`:
+/// The replacement for a libstdc++ function that uses `rdseed`, which cannot be trapped. The replacement returns 32
+/// bits from `getrandom`:
 /// `push rax; mov rdi, rsp; mov esi, 4; xor edx, edx; mov eax, 318; syscall; pop rax; mov eax, eax; ret`.
 pub const RANDOM_FUNCTION: Option<&[u8]> = Some(&[
     0x50, 0x48, 0x89, 0xe7, 0xbe, 4, 0, 0, 0, 0x31, 0xd2, 0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05, 0x58,
     0x89, 0xc0, 0xc3,
 ]);
 
-/// The vDSO functions that the code below replaces, in the same order.
+/// The vDSO functions that the assembly code below replaces, in the order of their replacements.
 pub const VDSO_FUNCTIONS: [&str; 5] = [
     "__vdso_clock_gettime",
     "__vdso_gettimeofday",
@@ -56,15 +60,16 @@ pub const VDSO_FUNCTIONS: [&str; 5] = [
 ];
 
 /// The machine code of the call sites in Go's `runtime.futex` and `runtime.usleep`. Each sequence loads the last
-/// argument, and ends with `mov eax, number; syscall`. In the assembly below, the fast paths for these call sites
-/// follow the vDSO functions.
+/// argument, and ends with `mov eax, number; syscall`. The supervisor patches these call sites to call *fast paths*,
+/// which handle common cases without a system call. In the assembly code below, the fast paths come after the vDSO
+/// functions.
 #[rustfmt::skip]
 const GO_CALL_SITES: [&[u8]; 2] = [
     &[0x44, 0x8b, 0x4c, 0x24, 0x28, 0xb8, 202, 0, 0, 0, 0x0f, 0x05],
     &[0x48, 0x89, 0xe7, 0xbe, 0, 0, 0, 0, 0xb8, 35, 0, 0, 0, 0x0f, 0x05],
 ];
 
-/// The number of functions in the code below.
+/// The number of functions in the assembly code below.
 pub(super) const FUNCTION_COUNT: usize = VDSO_FUNCTIONS.len() + GO_CALL_SITES.len();
 
 // The supervisor stores this code as data, and only guests execute it. `.org` fails if a function is too long.
@@ -111,8 +116,8 @@ std::arch::global_asm!(
     // getrandom fails with ENOSYS, so that its callers use the system call.
     "mov rax, -38; ret",
     ".org eddy_supervisor_code + 5 * {size}",
-    // A call to a fast path replaces `mov eax, number`. The fast path either returns to the `syscall` or skips it.
-    // The first fast path records a private FUTEX_WAKE of one thread.
+    // A call to a fast path replaces `mov eax, number`. The fast path either returns to the `syscall` or skips it. The
+    // first fast path records a private FUTEX_WAKE of one thread, which the supervisor performs later.
     "cmp esi, 129; jne 2f",
     "cmp edx, 1; jne 2f",
     "mov rax, qword ptr [{wake_count}]; cmp rax, {max_wakes}; jae 2f",
@@ -143,7 +148,8 @@ std::arch::global_asm!(
     tick = const clock::TICK_NANOS,
 );
 
-/// Returns `mov eax, address; jmp rax` for the function with this index in [`VDSO_FUNCTIONS`].
+/// Returns `mov eax, address; jmp rax`, which jumps to the replacement for the function with this index in
+/// [`VDSO_FUNCTIONS`].
 pub fn jump_to_shared(index: usize) -> Vec<u8> {
     let address = SHARED_ADDRESS as usize + index * FUNCTION_SIZE;
     let [a, b, c, d] = (address as u32).to_le_bytes();
@@ -162,6 +168,7 @@ pub fn fast_path_patch(code: &[u8], end: u64) -> Option<(u64, Vec<u8>)> {
     Some((syscall - 5, vec![0xe8, a, b, c, d]))
 }
 
+/// Classifies a legacy call that has no equivalent with the same arguments. Returns `None` for any other call.
 pub fn legacy_call(call: Sysno) -> Option<LegacyCall> {
     Some(match call {
         Sysno::alarm => LegacyCall::Alarm,
@@ -227,6 +234,8 @@ impl Registers {
         None
     }
 
+    /// Returns the current system call and its arguments in the form that all architectures share, or `None` if the
+    /// call's number is unknown.
     pub(super) fn portable_call(&self) -> Option<(Sysno, [u64; 6])> {
         let r = &self.general;
         let arguments = [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9];
@@ -277,7 +286,8 @@ impl Registers {
         self
     }
 
-    /// Sets the result of the current system call. The kernel may still restart the call.
+    /// Sets only the result register of the current system call. Unlike `with_return`, this still lets the kernel
+    /// restart the call.
     pub fn with_result(mut self, result: i64) -> Registers {
         self.general.rax = result as u64;
         self
@@ -295,8 +305,8 @@ impl Registers {
         self.with_return(self.general.orig_rax as i64)
     }
 
-    /// Emulates `code` if it starts with `rdtsc` or `rdtscp`, and returns the resulting registers. The counter runs at
-    /// 1 GHz.
+    /// Emulates the instruction at the start of `code` if it is `rdtsc` or `rdtscp`. `counter` is the value to read, in
+    /// nanoseconds. Returns the resulting registers, or `None` for any other instruction.
     pub fn after_counter_read(mut self, code: [u8; 4], counter: u64) -> Option<Registers> {
         let r = &mut self.general;
         match code {

@@ -1,4 +1,5 @@
-//! Finds the atomic instructions in x86-64 code.
+//! Finds the atomic instructions in x86-64 code. The supervisor sets breakpoints around them, so that it can pause a
+//! thread at a lock operation.
 //!
 //! Instructions are 1 to 15 bytes long, so a function has to be decoded from its start. A breakpoint in the middle of
 //! an instruction would corrupt that instruction.
@@ -7,8 +8,8 @@ const LOCK: u8 = 0xf0;
 const OPERAND_SIZE: u8 = 0x66;
 const REX_WIDE: u8 = 0x08;
 
-/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset that
-/// follows it is included too. Returns `None` if the function cannot be decoded completely.
+/// Returns the offset of each atomic instruction in a function. If the instruction can release a lock, the offset of
+/// the next instruction is included too. Returns `None` if the function cannot be decoded completely.
 pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
     let mut offsets = Vec::new();
     let mut start = 0;
@@ -27,6 +28,7 @@ pub fn points_around_atomics(function: &[u8]) -> Option<Vec<usize>> {
 
 struct Instruction {
     length: usize,
+    /// `None` unless this is one of the atomic instructions that get breakpoints.
     atomic: Option<Atomic>,
 }
 
@@ -89,6 +91,7 @@ fn decode(code: &[u8]) -> Option<Instruction> {
     })
 }
 
+/// Returns the operand encoding of a one-byte opcode, or `None` if compilers do not emit that opcode.
 fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Option<Operands> {
     use Operands::{Immediate, ModRm};
     let is_64_bit = matches!(prefixes.last(), Some(rex @ 0x40..=0x4f) if rex & REX_WIDE != 0);
@@ -120,6 +123,7 @@ fn one_byte_operands(opcode: u8, prefixes: &[u8], operand_bytes: &[u8]) -> Optio
     })
 }
 
+/// Returns the operand encoding of an opcode in the two-byte map, which `0x0f` selects.
 fn two_byte_operands(opcode: u8) -> Operands {
     match opcode {
         0x05 | 0x0b | 0x31 | 0x77 | 0xa2 | 0xc8..=0xcf => Operands::Immediate(0),

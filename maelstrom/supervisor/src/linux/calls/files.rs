@@ -1,4 +1,8 @@
 //! Handles file system calls, and keeps timestamps and directory listings deterministic in mounted directories.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. A *mounted directory* is a
+//! real directory that guests see under a fixed path, with virtual timestamps. The *scratch space* is guest memory in
+//! which the supervisor stores replacement arguments.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -25,12 +29,13 @@ const STATX_INODE_OFFSET: u64 = 32;
 const STATX_TIMES_OFFSET: u64 = 64;
 const STATX_DEVICE_OFFSET: u64 = 136;
 
-/// A timestamp that is this close to the guest's current time is assumed to have been read from the guest's clock. If a
-/// timestamp that was copied from another file happens to be this close, it is merely replaced with the real time.
+/// When a guest sets a file's timestamp to within this distance of the guest's current time, the timestamp is assumed
+/// to come from the virtual clock. The real file then gets the real time instead. If the assumption is wrong, the only
+/// effect is that a timestamp copied from another file is replaced too.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
 impl Guest {
-    /// Handles `openat`, replacing files that would reveal the real machine.
+    /// Handles `openat`. Files that would reveal the real machine are hidden, or replaced with simulated contents.
     pub(super) fn handle_open(&mut self, id: Id) -> HandlerResult {
         let mut call = self.translate_paths(id, Sysno::openat)?;
         let flags = call.arguments[2] as i32;
@@ -57,8 +62,8 @@ impl Guest {
         {
             return self.open_fifo(id, &call, &path, Inode::from(fifo));
         }
-        // Opening a file for appending counts as a write, because a shell's writes through a redirected standard stream
-        // are not traced.
+        // Opening a file for appending counts as a write, because the supervisor may not see the writes themselves. It
+        // does not trace short writes to a standard stream, even if a shell has redirected the stream to a file.
         let modifying_flags = match existing_file {
             Some(_) => libc::O_TRUNC | libc::O_APPEND,
             None => libc::O_CREAT,
@@ -81,15 +86,15 @@ impl Guest {
         Ok(self.record_write(&self.descriptor(id, fd)?))
     }
 
-    /// Updates a file's modification time, and lets the write proceed.
+    /// Updates a file's virtual modification time, and lets the write proceed.
     pub(super) fn record_write(&self, file: &Descriptor) -> Outcome {
         let mut mounts = self.shared.mounts.borrow_mut();
         mounts.record_write(Inode::from(&file.stat), self.clock.wall());
         Outcome::PROCEED
     }
 
-    /// Handles `sendfile`. Unless both files are regular files, the call could block, so it fails with
-    /// `EINVAL` as it does for unsupported files. Runtimes then copy the bytes themselves.
+    /// Handles `sendfile`. The call proceeds only if both files are regular files. Otherwise it could block, so it
+    /// fails with `EINVAL`, which is also Linux's error for unsupported files. Runtimes then copy the bytes themselves.
     pub(super) fn send_file(&mut self, id: Id) -> HandlerResult {
         let (_, [output, input, ..]) = self.tracee_and_arguments(id);
         for fd in [output, input] {
@@ -103,8 +108,8 @@ impl Guest {
     /// Handles `fstat`, `fstatat` and `statx`.
     pub(super) fn handle_stat(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let translated_call = self.translate_paths(id, call)?;
-        // Let the kernel handle absolute paths outside the mounts. That saves a ptrace stop for each of the hundreds of
-        // files that an interpreter examines at startup.
+        // Let the kernel handle absolute paths outside the mounted directories. That saves a ptrace stop for each of
+        // the hundreds of files that an interpreter examines at startup.
         if !translated_call.is_changed && translated_call.path(1).is_some_and(Path::is_absolute) {
             return Ok(Outcome::PROCEED);
         }
@@ -138,8 +143,8 @@ impl Guest {
         Ok(Outcome::returning(0))
     }
 
-    /// Handles `utimensat`. The virtual date is never written to the real file system, because tools that run later
-    /// would consider the file stale.
+    /// Handles `utimensat`. The guest's virtual date lies in the past, so it is never written to the real file system.
+    /// Tools that run later would consider the file stale.
     pub(super) fn set_times(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;
@@ -203,7 +208,8 @@ impl Guest {
         let (mut bytes, mut new_position) = (Vec::new(), position);
         let remaining_entries =
             &entries[entries.partition_point(|entry| entry.next_position <= position)..];
-        // Entries with the same hash share a directory position, so they must be returned by the same call.
+        // A directory position is a hash of the name, so several entries can share one. In that case, they must be
+        // returned by the same call.
         for group in remaining_entries.chunk_by(|a, b| a.next_position == b.next_position) {
             let records: Vec<u8> = group.iter().flat_map(Entry::encode).collect();
             if bytes.len() + records.len() > capacity as u32 as usize {
@@ -275,7 +281,7 @@ fn sorted_entries(directory: &Path) -> io::Result<Vec<Entry>> {
     Ok(entries)
 }
 
-/// Returns the time in a `struct timespec`, unless it is `UTIME_NOW`, `UTIME_OMIT` or invalid.
+/// Returns the time in a `struct timespec`, or `None` if it is `UTIME_NOW`, `UTIME_OMIT` or invalid.
 fn parse_timespec([seconds, nanoseconds]: [u64; 2]) -> Option<Duration> {
     (nanoseconds < 1_000_000_000).then(|| Duration::new(seconds, nanoseconds as u32))
 }

@@ -1,4 +1,6 @@
 //! Emulates futexes. Waits never reach the kernel, so the supervisor maintains the wait queues.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 use std::time::Duration;
 
@@ -12,7 +14,7 @@ use crate::platform::thread::{
 
 const MATCH_ANY_BITSET: u32 = u32::MAX;
 
-/// The bit fields of a priority-inheritance futex.
+/// The bit fields of a priority-inheritance (PI) futex.
 const OWNER_MASK: i32 = 0x3fff_ffff;
 const WAITERS_BIT: i32 = i32::MIN;
 
@@ -42,6 +44,8 @@ impl Guest {
             value,
             bitset: MATCH_ANY_BITSET,
             is_shared,
+            // Waiters are queued in the order of their tickets. The count of ptrace stops serves as an increasing
+            // number.
             ticket: self.stops,
         };
         match operation & libc::FUTEX_CMD_MASK {
@@ -112,7 +116,8 @@ impl Guest {
             Some(end) if self.clock.time_of(end) <= self.clock.now() => {
                 self.yield_now(id, on_timeout)
             }
-            // The kernel must not see this call, because it would compare the deadline with the real clock.
+            // On a signal, return `EINTR` from here. The kernel must not execute this call, because it would compare
+            // the deadline with the real clock.
             Some(_) => self.block_thread(
                 id,
                 wait.until(deadline, on_timeout)
@@ -139,8 +144,9 @@ impl Guest {
 
     /// Wakes each waiter in another process if its futex word has changed, and returns the number woken.
     ///
-    /// Shared memory can have a different address in each process. Comparing values avoids having to resolve the
-    /// mappings. It can cause spurious wake-ups, but futex users must tolerate those anyway.
+    /// A futex in shared memory can have a different address in each process. Comparing values instead of addresses
+    /// avoids having to resolve the mappings. It can cause spurious wake-ups, but futex users must tolerate those
+    /// anyway.
     fn wake_other_processes(&mut self, process: Id) -> usize {
         let has_changed = |thread: &Thread| {
             awaited_futex(thread).is_some_and(|futex| {

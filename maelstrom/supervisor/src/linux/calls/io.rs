@@ -1,4 +1,6 @@
 //! Handles reads, writes and file locks. A call is passed to the kernel only once it is known not to block.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 use std::os::fd::AsFd;
 use std::time::Duration;
@@ -47,7 +49,7 @@ impl Guest {
         self.await_file(id, call, file, PollFlags::IN)
     }
 
-    /// Handles `FIONREAD`, which a program may call in a busy loop, like `poll`.
+    /// Handles `FIONREAD`. A program may call it in a busy loop to wait for input, so it is treated like a `poll`.
     pub(super) fn handle_fionread(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         if !file.poll(PollFlags::IN)?.is_empty() {
@@ -59,6 +61,7 @@ impl Guest {
     pub(super) fn handle_write(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, arguments) = self.tracee_and_arguments(id);
         let file = self.descriptor(id, arguments[0])?;
+        // A simple write passes only bytes, without a destination address or control messages.
         let is_simple_write = matches!(call, Sysno::write | Sysno::writev | Sysno::sendto)
             && (call != Sysno::sendto || arguments[4] == 0);
         if is_simple_write && let Some(output) = self.streams.output_of(&file) {
@@ -68,13 +71,15 @@ impl Guest {
                 0,
                 MAX_TRANSFER_BYTES,
             )?;
-            // Drain the pipe first to preserve the order, because it may still hold earlier untraced writes.
+            // This is standard output or standard error, so append the bytes directly to the supervisor's buffer. Drain
+            // the pipe first to preserve the order, because short writes bypass the supervisor and may still be there.
             output.drain();
             output.bytes.extend(&bytes);
             return Ok(Outcome::Yield(Resume::Return(bytes.len() as i64)));
         }
         match file.file_type() {
-            // A guest cannot connect an Internet socket, so only calls that can carry an address have to be rejected.
+            // A guest has no network access. A simple write fails by itself, because the guest cannot connect an
+            // Internet socket. Only calls that can carry a destination address have to be rejected here.
             FileType::Socket if !is_simple_write && is_internet_socket(&file)? => {
                 return Err(Abort::Errno(libc::ENETUNREACH));
             }
@@ -149,7 +154,8 @@ impl Guest {
         self.proceed_unless_busy(id, file, events)
     }
 
-    /// Handles a non-blocking call on a descriptor. If the thread is in a busy loop, it is delayed briefly.
+    /// Handles a non-blocking call on a descriptor. The call normally proceeds at once. If the thread is in a busy
+    /// loop, it is first delayed briefly, so that virtual time advances.
     fn proceed_unless_busy(
         &mut self,
         id: Id,

@@ -1,4 +1,6 @@
 //! The machine that a guest sees: a few idle cores, fixed memory, and randomness from the seed.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 use std::io;
 
@@ -22,8 +24,8 @@ const FREE_MEMORY_BYTES: u64 = 6 << 30;
 /// The maximum number of random bytes that one call returns, as in Linux.
 const MAX_RANDOM_BYTES: usize = (32 << 20) - 1;
 
-/// Guests cannot open paths with these prefixes. The cgroup files reveal real memory usage. In `hsperfdata`, a JVM
-/// lists and locks the files of other JVMs.
+/// Guests cannot open paths with these prefixes. The cgroup files reveal real memory usage. All JVMs of a user share an
+/// `hsperfdata` directory, in which each JVM lists and locks the files of the others.
 const HIDDEN_PATH_PREFIXES: [&str; 2] = ["/sys/fs/cgroup/", "/tmp/hsperfdata_"];
 
 impl Guest {
@@ -77,6 +79,7 @@ impl Guest {
                 usage[..2].copy_from_slice(&timeval(now));
                 tracee.write_words(second, usage)?;
             }
+            // The remaining call is `times`, which counts in ticks of 10 ms.
             _ => {
                 let ticks = now.as_millis() as u64 / 10;
                 tracee.write_words(first, [ticks, 0, 0, 0])?;

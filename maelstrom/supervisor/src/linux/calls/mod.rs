@@ -1,4 +1,6 @@
 //! Dispatches each intercepted system call to its handler.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 mod files;
 mod futex;
@@ -25,14 +27,15 @@ const FIRST_UNIFIED_CALL: Sysno = pidfd_send_signal;
 
 impl Guest {
     /// Handles the system call that a thread is entering.
-    // Deny unreachable patterns. If this architecture lacks one of the calls below, its name becomes a catch-all
-    // binding.
+    // If this architecture lacks one of the calls below, the call's name becomes a variable binding that matches
+    // everything. Denying unreachable patterns turns that mistake into a compile error.
     #[deny(unreachable_patterns)]
     pub(super) fn handle_call(&mut self, id: Id) -> HandlerResult {
         let registers = self.thread(id).registers;
         let Some(call) = registers.call() else {
             return self.refuse_call("a call with an unknown number");
         };
+        // If Go's runtime made this call, patch the call site so that later calls can often bypass the supervisor.
         if matches!(call, futex | nanosleep) {
             self.install_fast_path(id)?;
         }
@@ -54,7 +57,7 @@ impl Guest {
                 _ => Ok(Outcome::PROCEED),
             },
             ioctl if second as u32 == libc::FIONREAD as u32 => self.handle_fionread(id),
-            // The only other traced request is FIONBIO.
+            // The only other `ioctl` request that the supervisor intercepts is FIONBIO.
             ioctl => self.set_status_flags(id),
 
             bind => self.handle_bind(id),
@@ -112,16 +115,17 @@ impl Guest {
             getrandom => self.get_random(id),
             sched_getaffinity | sched_getparam | getcpu | getpriority | sysinfo | getrusage
             | times => self.handle_machine_query(id, call),
-            // Ignore these calls, because the supervisor does the scheduling. The only traced `prctl` is
-            // PR_SET_DUMPABLE, which would lock the supervisor out of the process.
+            // Ignore the scheduling calls, because the supervisor does the scheduling. Also ignore `prctl`: the only
+            // intercepted option is PR_SET_DUMPABLE, which would lock the supervisor out of the process.
             sched_setaffinity | sched_setscheduler | sched_getscheduler | sched_setparam
             | setpriority | ioprio_set | prctl => Ok(Outcome::returning(0)),
 
-            // Libraries probe for these calls, and fall back to ones that are simulated.
+            // Libraries probe for these calls, and fall back to calls that are simulated. The failure is expected, so
+            // it is not recorded.
             clone3 | rseq | openat2 | preadv2 | pwritev2 | splice | tee | copy_file_range
             | pidfd_open | sched_getattr | sched_setattr => Err(Abort::Errno(libc::ENOSYS)),
-            // Refuse these calls. Programs must already handle that, because older kernels and some kernel builds lack
-            // them.
+            // Refuse and record these calls. Programs must already cope without them, because older kernels and some
+            // kernel builds lack them.
             io_setup | signalfd4 | perf_event_open | userfaultfd | bpf | seccomp | add_key
             | keyctl | kcmp | name_to_handle_at | fanotify_init | process_vm_readv
             | process_vm_writev | vmsplice | move_pages | migrate_pages => {

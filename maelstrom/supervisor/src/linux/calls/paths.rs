@@ -1,5 +1,9 @@
-//! Handles system calls that take or return a path. The supervisor translates paths in mounted directories, and virtual
-//! IDs in paths under `/proc`.
+//! Handles system calls that take or return a path.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. Two kinds of paths have to
+//! be translated for the kernel. A *mounted directory* is a real directory that guests see under a different, fixed
+//! path. Paths under `/proc` contain *virtual IDs*, the process and thread IDs that a guest sees instead of the real
+//! ones. Translated paths are stored in the *scratch space*, which is memory that the supervisor shares with the guest.
 
 use std::ffi::OsString;
 use std::io;
@@ -18,7 +22,8 @@ use crate::platform::thread::{Abort, HandlerResult, Id, Outcome};
 /// The maximum path length in bytes, including the null terminator.
 const PATH_MAX: usize = libc::PATH_MAX as usize;
 
-/// The scratch space slot for a call's result. Slots 0 and 1 hold the call's path arguments.
+/// The scratch space is divided into slots of `PATH_MAX` bytes, and this slot holds a call's result. Slots 0 and 1 hold
+/// the call's path arguments.
 const RESULT_SLOT: usize = 2;
 
 /// Returns the indices of the path arguments of `call`.
@@ -51,13 +56,14 @@ pub(in crate::platform) struct PathCall {
 }
 
 impl PathCall {
-    /// Returns the translated path argument at `index`, unless the guest passed a bad pointer.
+    /// Returns the translated path argument at `index`, or `None` if the guest passed a bad pointer.
     pub fn path(&self, index: usize) -> Option<&Path> {
         self.paths[index].as_deref()
     }
 
     /// Resolves the path argument at `index` to a path that the supervisor itself can open. A relative path is resolved
     /// against the directory descriptor in the preceding argument, or else against the guest's working directory.
+    /// Returns `None` if the path is unreadable, or if its meaning depends on the process that opens it.
     pub fn resolve_path(&self, index: usize) -> Option<PathBuf> {
         let (path, Tracee(id)) = (self.path(index)?, self.tracee);
         // Skip these paths, because they would refer to the supervisor's own descriptors.
@@ -175,7 +181,7 @@ impl Guest {
         let translated_call = self.translate_paths(id, call)?;
         let result = self.execute_call(id, call, &translated_call.arguments)?;
         let indices = match call {
-            // The first path is only the target of the link.
+            // Skip the first path. It is the target of the link, and its directory does not change.
             Sysno::linkat | Sysno::symlinkat => &path_indices(call)[1..],
             _ => path_indices(call),
         };

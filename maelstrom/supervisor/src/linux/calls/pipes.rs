@@ -1,4 +1,6 @@
 //! Creates pipes with a fixed size, and opens named pipes.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -24,7 +26,8 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. Growing a pipe fails, as it does for a user over the pipe quota.
+    /// Handles `F_GETPIPE_SZ` and `F_SETPIPE_SZ`. Growing a pipe fails, as it does for a user over the pipe quota. The
+    /// pipes of standard output and standard error are really larger, but report the same fixed size as all others.
     pub(super) fn handle_pipe_size(&mut self, id: Id) -> HandlerResult {
         let (_, [fd, command, size, ..]) = self.tracee_and_arguments(id);
         if command as i32 == libc::F_SETPIPE_SZ && size as u32 as usize > pipe::capacity() {
@@ -47,8 +50,8 @@ impl Guest {
         })
     }
 
-    /// Handles an `openat` of the named pipe at `path`. The thread blocks until the other end is opened, which never
-    /// happens in the case of .NET's debugger thread.
+    /// Handles an `openat` of the named pipe at `path`. The thread waits in the supervisor until the other end is
+    /// opened. That may never happen: .NET's debugger thread, for example, waits like this for the whole run.
     pub(super) fn open_fifo(
         &mut self,
         id: Id,
@@ -56,6 +59,7 @@ impl Guest {
         path: &Path,
         inode: Inode,
     ) -> HandlerResult {
+        // The thread is retrying its call, because another thread has opened the other end (see below).
         if let Some(_both_ends) = self.thread(id).fifo.take() {
             return self
                 .execute_call(id, Sysno::openat, &call.arguments)

@@ -1,4 +1,6 @@
 //! Handles the calls that wait on several descriptors: `epoll`, `poll` and `select`.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 use std::time::Duration;
 
@@ -26,9 +28,11 @@ const SELECT_RESULTS: [PollFlags; 3] = [
 
 /// A descriptor in one of the sets of `select`.
 struct SelectEntry {
+    /// The index of the set: 0 for read, 1 for write and 2 for exception.
     set: usize,
     fd: usize,
     file: Descriptor,
+    /// The events that a poll of the descriptor has reported.
     events: PollFlags,
 }
 
@@ -127,7 +131,8 @@ impl Guest {
         })
     }
 
-    /// Completes a `select` by writing the ready descriptors into its sets. `end` is the call's deadline.
+    /// Completes a `select` by writing the ready descriptors into its sets. `end` is the virtual time at which the call
+    /// times out, or `None` if it has no timeout.
     pub(in crate::platform) fn finish_select(
         &mut self,
         id: Id,
@@ -158,7 +163,8 @@ impl Guest {
         Ok(Outcome::returning(count))
     }
 
-    /// Lets the kernel interrupt a `select`. `end` is the call's deadline.
+    /// Lets the kernel execute a `select` that a pending signal will interrupt. Then replaces the remaining real time,
+    /// which the kernel reports, with the virtual time that remains until `end`.
     pub(in crate::platform) fn interrupt_select(&mut self, id: Id, end: Duration) -> HandlerResult {
         let tracee = self.thread(id).tracee;
         self.finish_call(tracee)?;
@@ -203,8 +209,9 @@ impl Guest {
         Ok(entries)
     }
 
-    /// Blocks the thread on the `Wait` returned by `build_wait`. If the timeout is zero, the thread blocks only if it
-    /// is in a busy loop.
+    /// Blocks the thread on the `Wait` returned by `build_wait`. A zero timeout normally lets the call proceed at once.
+    /// The exception is a thread that keeps polling in a busy loop, which is blocked briefly so that virtual time
+    /// advances.
     fn await_files(
         &mut self,
         id: Id,

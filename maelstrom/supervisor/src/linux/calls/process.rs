@@ -1,4 +1,7 @@
 //! Handles the system calls that use virtual process IDs, including waits for child processes.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. A guest sees *virtual IDs*,
+//! which are derived from the seed, instead of the kernel's real process and thread IDs.
 
 use syscalls::Sysno;
 
@@ -41,11 +44,12 @@ impl Guest {
                 self.thread(id).exit_futex = first;
                 id
             }
+            // The remaining call is `gettid`.
             _ => id,
         }))
     }
 
-    /// Handles a `prlimit64` call with a nonzero process ID.
+    /// Handles a `prlimit64` call with a nonzero process ID, which has to be translated to the real ID.
     pub(super) fn handle_prlimit(&mut self, id: Id) -> HandlerResult {
         let (_, [target, resource, new, old, ..]) = self.tracee_and_arguments(id);
         let thread = self
@@ -74,6 +78,7 @@ impl Guest {
 
     /// Handles `wait4` and `waitid`.
     pub(super) fn wait_for_child(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        // The signatures are `wait4(pid, status, options, usage)` and `waitid(id_type, id, info, options, usage)`.
         let (tracee, [a, b, c, d, e, _]) = self.tracee_and_arguments(id);
         let (options, usage) = if call == Sysno::wait4 { (c, d) } else { (d, e) };
         let selector = match (call, a as u32) {

@@ -1,5 +1,8 @@
 //! Handles signals. The kernel queues and delivers them, and the supervisor wakes any blocked thread that a signal
 //! should interrupt.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread. A guest sees *virtual IDs*
+//! instead of the kernel's real process and thread IDs.
 
 use std::io;
 
@@ -25,7 +28,7 @@ const fn signal_bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 
-/// Reads a signal mask, unless the address is null.
+/// Reads a signal mask. Returns `None` if the address is null.
 pub(super) fn read_mask(tracee: Tracee, address: u64) -> io::Result<Option<u64>> {
     if address == 0 {
         return Ok(None);
@@ -55,7 +58,8 @@ impl SignalMasks {
             u64::from_str_radix(digits.trim(), 16).ok()
         };
         Some(SignalMasks {
-            // Ignore `SIGSTOP`. Only the watchdog sends it, and one that arrives late must not wake a blocked thread.
+            // Ignore `SIGSTOP`. Only the supervisor's watchdog sends it, to interrupt a running thread. If the thread
+            // has blocked in the meantime, the signal must not wake it.
             pending: (mask("SigPnd:")? | mask("ShdPnd:")?) & !signal_bit(libc::SIGSTOP),
             blocked: mask("SigBlk:")?,
             ignored: mask("SigIgn:")? | IGNORED_BY_DEFAULT & !mask("SigCgt:")?,
@@ -121,6 +125,7 @@ impl Guest {
                 info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL
             });
         }
+        // Signal 0 only tests whether a process exists. Pretend that the parent of the guest's first process does.
         if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
             return Ok(Outcome::returning(0));
         }
@@ -138,8 +143,8 @@ impl Guest {
             Vec::from_iter(self.threads.get(&target).map(|thread| thread.process))
         };
         if receivers.is_empty() {
-            // Return `EPERM` for a real ID. That process may exist, and `ESRCH` would make programs
-            // delete its lock files.
+            // An ID below the range of virtual IDs may belong to a real process outside the guest, so return `EPERM`
+            // for it. With `ESRCH`, a program would assume that the process is dead, and delete its lock files.
             let is_real = (1..FIRST_ID_RANGE.start).contains(&target);
             return Err(Abort::Errno(if is_real {
                 libc::EPERM
@@ -210,6 +215,7 @@ impl Guest {
     ) -> Result<i32, Abort> {
         let tracee = self.thread(id).tracee;
         let info = tracee.signal_info()?;
+        // A read of the CPU's timestamp counter traps with `SIGSEGV`. Emulate the read, and suppress the signal.
         if signal == libc::SIGSEGV && info[SIGNAL_CODE_INDEX] == libc::SI_KERNEL {
             let registers = tracee.registers()?;
             let mut code = [0; 4];

@@ -1,5 +1,5 @@
-//! Handles the system calls that involve socket addresses. A guest has no network access, but it may use Unix sockets
-//! and listen on a port.
+//! Handles the system calls that involve socket addresses. A guest (a supervised program) has no network access, but it
+//! may use Unix sockets and listen on a port.
 
 use std::ffi::OsStr;
 use std::os::fd::AsFd;
@@ -26,8 +26,9 @@ impl Guest {
     pub(super) fn handle_connect(&mut self, id: Id) -> HandlerResult {
         let file = self.descriptor(id, self.tracee_and_arguments(id).1[0])?;
         let option = |name| socket::option(file.as_fd(), name);
-        // Unix and datagram sockets get an ordinary error. The C library uses them for its name service
-        // cache and for DNS, and works without either.
+        // A Unix connection is attempted only if the guest has a listening socket of its own. Other Unix sockets and
+        // datagram sockets get an ordinary error, because the C library tries them for its name service cache and for
+        // DNS, and works without either. Any other connection ends the simulation.
         match (option(libc::SO_DOMAIN)?, option(libc::SO_TYPE)?) {
             (libc::AF_UNIX, _) if self.has_listened => {
                 self.forward_with_unix_address(id, Sysno::connect)
@@ -38,8 +39,8 @@ impl Guest {
         }
     }
 
-    /// Handles `bind`. The requested port is only recorded, and the socket is bound to any free port. Concurrent guests
-    /// that request the same port therefore do not collide.
+    /// Handles `bind`. For an Internet socket, the requested port is only recorded, and the socket is bound to any free
+    /// port. Concurrent guests that request the same port therefore do not collide.
     pub(super) fn handle_bind(&mut self, id: Id) -> HandlerResult {
         let (_, [fd, _, length, ..]) = self.tracee_and_arguments(id);
         let file = self.descriptor(id, fd)?;
@@ -77,7 +78,8 @@ impl Guest {
         Ok(Outcome::returning(result))
     }
 
-    /// Forwards a `bind` or `connect` to the kernel, translating the socket's path if necessary.
+    /// Forwards a `bind` or `connect` to the kernel, translating the socket's path from the guest's view to the real
+    /// path if necessary.
     fn forward_with_unix_address(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let address = self.read_address(id)?;
         let (family, path) = address.split_at(ADDRESS_DATA_OFFSET);

@@ -1,4 +1,6 @@
 //! Handles the system calls that read a clock or sleep.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 use std::time::Duration;
 
@@ -13,8 +15,9 @@ use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, 
 const MAX_SECONDS: u64 = 1 << 33;
 
 impl Guest {
-    /// Handles a system call that reads a clock. A guest makes such a call if it bypasses the vDSO, or if it has
-    /// exhausted its allowance of untraced reads.
+    /// Handles a system call that reads a clock. A guest normally reads its clocks through the vDSO, without a system
+    /// call. It makes the call if it bypasses the vDSO, or if it has exceeded the limit on clock reads at one virtual
+    /// time. In the latter case, the thread is assumed to be spinning, and is delayed so that virtual time advances.
     pub(super) fn read_clock(&mut self, id: Id, call: Sysno) -> HandlerResult {
         let (tracee, [first, second, ..]) = self.tracee_and_arguments(id);
         let mut result = 0;
@@ -36,6 +39,7 @@ impl Guest {
     }
 
     pub(super) fn handle_sleep(&mut self, id: Id, call: Sysno) -> HandlerResult {
+        // The signatures are `nanosleep(request, remaining)` and `clock_nanosleep(clock, flags, request, remaining)`.
         let (tracee, [a, b, c, d, ..]) = self.tracee_and_arguments(id);
         let (request_address, remaining_address) = if call == Sysno::nanosleep {
             (a, b)
@@ -76,7 +80,7 @@ impl Guest {
     }
 }
 
-/// Reads a `struct timespec`, unless the address is null.
+/// Reads a `struct timespec`. Returns `None` if the address is null.
 pub(super) fn read_timespec(tracee: Tracee, address: u64) -> Result<Option<Duration>, Abort> {
     if address == 0 {
         return Ok(None);
@@ -89,7 +93,7 @@ pub(super) fn read_timespec(tracee: Tracee, address: u64) -> Result<Option<Durat
     Ok(Some(Duration::new(seconds, nanoseconds as u32)))
 }
 
-/// Reads a `struct timeval`, unless the address is null.
+/// Reads a `struct timeval`. Returns `None` if the address is null.
 pub(super) fn read_timeval(tracee: Tracee, address: u64) -> Result<Option<Duration>, Abort> {
     if address == 0 {
         return Ok(None);

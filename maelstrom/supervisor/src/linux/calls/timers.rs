@@ -1,4 +1,6 @@
-//! Timers that send a signal or make a descriptor readable.
+//! Emulates, in virtual time, the timers that send a signal or make a descriptor readable.
+//!
+//! A *guest* is a supervised program, and the parameter `id` identifies its calling thread.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -30,22 +32,26 @@ enum TimerId {
     File(i32),
 }
 
+/// The effect of a timer when it fires.
 #[derive(Clone, Copy)]
 enum Action {
     Nothing,
     Signal {
         info: SignalInfo,
+        /// The thread that receives the signal, or `None` for the whole process.
         thread: Option<Id>,
     },
-    /// Increments the eventfd with this kernel ID, unless the guest has closed it.
+    /// Increments an eventfd, unless the guest has closed it. The field is the eventfd's *kernel ID*, which is shown in
+    /// `/proc` and is the same for all duplicates of a descriptor.
     Eventfd(u64),
 }
 
 struct Timer {
     clock: i32,
     action: Action,
+    /// The next expiration, or `None` if the timer is disarmed.
     deadline: Option<Deadline>,
-    /// Zero for a timer that fires once.
+    /// The period of a repeating timer, or zero for a timer that fires once.
     interval: Duration,
 }
 
@@ -60,6 +66,7 @@ impl Timer {
     }
 }
 
+/// All timers of a guest, keyed by the owning process and the timer's ID.
 #[derive(Default)]
 pub struct Timers(BTreeMap<(Id, TimerId), Timer>);
 
@@ -79,7 +86,7 @@ impl Timers {
     }
 }
 
-/// A new setting for a timer. A `value` of zero disarms the timer.
+/// A new setting for a timer. As in `struct itimerspec`, `value` is the first expiration, and zero disarms the timer.
 struct Setting {
     interval: Duration,
     value: Duration,
@@ -125,6 +132,7 @@ impl Guest {
         match (action, timer_id) {
             (Action::Signal { info, thread }, _) => {
                 let target = thread.and_then(|id| self.threads.get(&id));
+                // Drop the signal if it is meant for a thread that has exited.
                 if target.is_some() == thread.is_some() {
                     let leader = self.processes[&process].leader;
                     leader.queue_signal(target.map(|thread| thread.tracee), info)?;
@@ -191,7 +199,7 @@ impl Guest {
             let value = read_timeval(tracee, second + 16)?.unwrap_or_default();
             (setting, result_address) = (Some(Setting::relative(interval, value)), third);
         }
-        // Only `ITIMER_REAL` can fire. The other two timers count CPU time, and a guest uses no virtual CPU time.
+        // Only `ITIMER_REAL` can fire. The other two timers count CPU time, and computation takes no virtual time.
         let mut old = [Duration::ZERO; 2];
         if first as i32 == libc::ITIMER_REAL {
             old = self.set_timer(key, setting)?;
@@ -325,7 +333,8 @@ impl Guest {
             } else {
                 clock.after(setting.value)
             };
-            // Timers fire only at the start of `Guest::run`, so a deadline in the past is moved to the next tick.
+            // Timers fire only at the start of `Guest::run`, so a deadline that has already passed is moved to the
+            // earliest time at which a timeout can next expire.
             let deadline = if clock.has_expired(deadline) {
                 clock.after(Duration::ZERO)
             } else {
@@ -349,7 +358,7 @@ fn signal_action(signal: i32, timer: i32, value: u64, thread: Option<Id>) -> Act
     Action::Signal { info, thread }
 }
 
-/// Returns the kernel's ID of an eventfd. All eventfds have the same inode.
+/// Returns the kernel ID of an eventfd. The inode cannot identify an eventfd, because all eventfds share one inode.
 fn eventfd_id(file: &Descriptor) -> Option<u64> {
     let path = format!("/proc/self/fdinfo/{}", file.as_fd().as_raw_fd());
     std::fs::read_to_string(path)

@@ -1,4 +1,5 @@
-//! Lists the functions of a Go program, using the runtime's function table (`pclntab`), which survives stripping.
+//! Lists the functions of a Go program, using the runtime's function table (`pclntab`), which survives stripping. The
+//! supervisor uses the list to choose the places at which it may pause a goroutine.
 
 use std::ffi::CStr;
 use std::ops::Range;
@@ -11,7 +12,8 @@ const TABLE_SECTIONS: [&str; 2] = [".gopclntab", ".data.rel.ro.gopclntab"];
 /// The magic number at the start of the table: one value for Go 1.18 and 1.19, and one for Go 1.20 and later.
 const MAGIC_NUMBERS: [i32; 2] = [-16, -15];
 
-/// The name prefixes of functions whose atomic instructions do not protect user data.
+/// The name prefixes of functions whose atomic instructions do not protect user data. Goroutines are not paused inside
+/// these functions.
 const INTERNAL_PREFIXES: [&str; 9] = [
     "internal/",
     "os.",
@@ -24,11 +26,13 @@ const INTERNAL_PREFIXES: [&str; 9] = [
     "time.",
 ];
 
-/// The package that implements `sync.Mutex` and `sync.Map` since Go 1.24.
+/// The package that implements `sync.Mutex` and `sync.Map` since Go 1.24. Despite its name, it does not count as
+/// internal, because its locks protect user data.
 const INTERNAL_SYNC_PREFIX: &str = "internal/sync.";
 
-/// Functions that goroutines use to synchronize, but whose atomic instructions are in internal packages. `(*FD).Write`
-/// is included because it holds a lock around each write to a file.
+/// Functions that goroutines use to synchronize, but whose atomic instructions are in internal packages. A goroutine
+/// may be paused when it calls one of them. `(*FD).Write` is included because it holds a lock around each write to a
+/// file.
 const SYNC_FUNCTIONS: [&str; 5] = [
     "internal/poll.(*FD).Write",
     "runtime.chanrecv1",
@@ -51,7 +55,7 @@ impl Function {
             && !self.name.starts_with(INTERNAL_SYNC_PREFIX)
     }
 
-    /// Returns whether goroutines can interleave at a call to this function.
+    /// Returns whether this is one of the [`SYNC_FUNCTIONS`], at whose entry a goroutine may be paused.
     pub fn is_sync_function(&self) -> bool {
         SYNC_FUNCTIONS.contains(&self.name.as_str())
     }

@@ -2,9 +2,9 @@
 //!
 //! When a thread blocks in a read, the monitor thread of Go's runtime (`sysmon`) wakes another thread to run the
 //! remaining goroutines. This handoff takes eight stops per message. In most programs, module `poller` avoids the
-//! blocking read and module `monitor` keeps the monitor thread asleep, which leaves one stop per message. For other
-//! programs, such as those started by a wrapper script, the fast paths in module `shortcuts` eliminate more than half
-//! of the stops on x86-64.
+//! blocking read, and module `monitor` keeps the monitor thread asleep, which leaves one stop per message. These two
+//! modules do not apply to some programs, such as those started by a wrapper script. For such programs, module
+//! `fast_paths` eliminates more than half of the stops on x86-64.
 //!
 //! Module `functions` is not an optimization. It finds the synchronization points at which goroutines can be preempted.
 
@@ -25,7 +25,8 @@ pub fn use_four_cores(command: &mut Command) {
 }
 
 /// Makes Go run goroutines on one thread, unless the user has set `GOMAXPROCS`. With several threads, each new
-/// goroutine wakes another thread, which triples the number of stops. Go programs work with any number of threads.
+/// goroutine wakes another thread, which triples the number of stops. The setting is safe, because Go programs work
+/// with any number of threads.
 pub fn use_one_core(command: &mut Command) {
     if std::env::var_os(GOMAXPROCS).is_none()
         && command.get_envs().all(|(name, _)| name != GOMAXPROCS)

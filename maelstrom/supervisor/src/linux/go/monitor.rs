@@ -1,8 +1,9 @@
 //! Keeps the monitor thread of Go's runtime (`sysmon`) asleep while the program is idle.
 //!
-//! The monitor preempts goroutines, and reassigns the work of threads that block in a system call. When the program is
-//! idle, the monitor waits on a futex, and the program's next system call has to wake it. To avoid this wake-up for
-//! each message, the supervisor extends the monitor's preceding sleep until another thread becomes active.
+//! The monitor preempts goroutines, and reassigns the work of threads that block in a system call. It runs in a loop
+//! with short sleeps. If it wakes up and finds the program idle, it waits on a futex, and the program's next system
+//! call has to wake it. To avoid this wake-up for each message, the supervisor extends the monitor's sleep for as long
+//! as all other threads wait for work. The monitor then does not reach the futex.
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ const MAX_EXTENSION: Duration = Duration::from_secs(1);
 pub struct Monitor(Option<Id>);
 
 impl Guest {
-    /// Records a `nanosleep`. The first thread that sleeps for the monitor's minimum interval is the monitor.
+    /// Records a `nanosleep`. The first thread that sleeps for exactly 20 µs, the monitor's minimum interval, is taken
+    /// to be the monitor. This applies only while the program waits for input in Go's network poller (`self.poller`).
     pub(in crate::platform) fn record_sleep(&mut self, id: Id, length: Duration) {
         if let Some(poller) = &mut self.poller
             && length == Duration::from_nanos(SHORT_SLEEP_NANOS.into())

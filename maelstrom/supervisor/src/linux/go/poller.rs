@@ -20,8 +20,8 @@ use crate::platform::kernel::tracee::Tracee;
 use crate::platform::system_error;
 use crate::platform::thread::{Abort, Id};
 
-/// The state of this optimization. It applies while the guest is a single Go process that reads its input only through
-/// `os.Stdin`.
+/// The state of this optimization. It applies while the guest (the supervised program) is a single Go process that
+/// reads its input only through `os.Stdin`.
 pub struct Poller {
     /// The function that creates `os.Stdin`.
     open_function: Function,
@@ -37,8 +37,9 @@ pub struct Poller {
 enum Stage {
     /// `os.Stdin` does not exist yet.
     Starting,
-    /// The program has not read its input yet.
+    /// `os.Stdin` exists, but the program has not read from it yet.
     Opened,
+    /// The program has read its input through `os.Stdin`.
     Reading,
 }
 
@@ -56,7 +57,8 @@ impl Poller {
         })
     }
 
-    /// Returns whether every system call must be traced for now, so that the supervisor can inspect the first read.
+    /// Returns whether every system call must be traced for now, so that the supervisor can check whether the first
+    /// read goes through `os.Stdin`.
     pub fn must_trace_all_calls(&self) -> bool {
         matches!(self.stage, Stage::Opened)
     }
@@ -64,7 +66,7 @@ impl Poller {
 
 impl Guest {
     /// Inspects the system call that a thread is entering, and restores blocking mode on standard input if necessary.
-    /// Returns whether the mode was restored, in which case the thread must be resumed with `Resume::Restart`.
+    /// Returns whether blocking mode was restored, in which case the thread must be resumed with `Resume::Restart`.
     pub(in crate::platform) fn restore_blocking_stdin_if_needed(
         &mut self,
         id: Id,

@@ -1,5 +1,5 @@
-//! Pins a supervisor to one core. Switching to a guest on the same core is faster, because it needs no inter-processor
-//! interrupt.
+//! Pins a supervisor's thread to one core. The programs that it starts inherit this affinity. Switching between the
+//! supervisor and a program is faster on one core, because it needs no inter-processor interrupt.
 
 use std::io;
 use std::sync::{Mutex, PoisonError};

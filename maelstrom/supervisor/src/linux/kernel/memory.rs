@@ -1,4 +1,4 @@
-//! Memory that the supervisor shares with all processes of a guest.
+//! Memory that the supervisor shares with all processes of a guest (a supervised program).
 
 use std::fs::File;
 use std::io;

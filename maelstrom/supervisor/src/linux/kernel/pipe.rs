@@ -1,8 +1,9 @@
-//! Shrinks all pipes to the one capacity that Linux guarantees to every user.
+//! Shrinks the pipes of a guest (a supervised program) to two pages, the only capacity that Linux guarantees to every
+//! user.
 //!
 //! A new pipe normally holds 16 pages. It holds only two if an unprivileged user already has about 1,000 pipes open
-//! (`fs.pipe-user-pages-soft`). Running many seeds in parallel reaches that limit, but replaying one seed does not, so
-//! the replay could otherwise behave differently.
+//! (`fs.pipe-user-pages-soft`). Running many simulations in parallel reaches that limit, but replaying one of them does
+//! not. Without a fixed capacity, the replay could therefore behave differently.
 
 use std::os::fd::{AsRawFd, BorrowedFd};
 

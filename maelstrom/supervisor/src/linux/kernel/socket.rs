@@ -1,4 +1,4 @@
-//! Operations on duplicates of a guest's socket descriptors.
+//! Operations on sockets that the supervisor has duplicated from a supervised program.
 
 use std::io;
 use std::os::fd::{AsRawFd, BorrowedFd};

@@ -18,8 +18,8 @@ const STEP_FACTOR: i32 = 10_000;
 /// Write-locked while a forked child holds copies of this process's descriptors.
 static FORK_LOCK: RwLock<()> = RwLock::new(());
 
-/// The original limit on open files, which guests inherit. Initializing this value raises the supervisor's own limit,
-/// because large clusters on many cores need more than the usual 1,024 files.
+/// The original limit on open files, which is restored in each traced process. Initializing this value also raises the
+/// supervisor's own limit, because simulating large clusters on many cores needs more than the usual 1,024 files.
 static FILE_LIMIT: LazyLock<Rlimit> = LazyLock::new(|| {
     let original = getrlimit(Resource::Nofile);
     let current = original.maximum;

@@ -12,14 +12,14 @@ pub type SignalInfo = [i32; 32];
 pub const SIGNAL_CODE_INDEX: usize = 2;
 pub const SIGNAL_SENDER_INDEX: usize = 4;
 
-/// The `libc` crate does not define these constants for musl.
+/// These constants are defined here because the `libc` crate lacks them for musl.
 const PTRACE_GET_SYSCALL_INFO: u32 = 0x420e;
 const PTRACE_SYSCALL_INFO_ENTRY: u8 = 1;
 
 /// The reason why a thread stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// The seccomp filter traces the system call that the thread is entering.
+    /// The thread is entering a system call that the seccomp filter hands to the supervisor.
     Seccomp,
     /// The thread enters or leaves a system call, after [`Tracee::resume_to_call`].
     Call,
@@ -259,7 +259,7 @@ impl Tracee {
         Ok(words.map(u64::from_ne_bytes))
     }
 
-    /// Writes 64-bit words. Does nothing if the address is null, which is how a guest omits an optional output
+    /// Writes 64-bit words. Does nothing if the address is null, which is how a program omits an optional output
     /// argument.
     pub fn write_words<const N: usize>(self, address: u64, words: [u64; N]) -> io::Result<()> {
         if address == 0 {

@@ -1,7 +1,8 @@
-//! Sets breakpoints at lock operations. They are needed because an uncontended lock makes no system call.
+//! Sets breakpoints at the lock operations of a supervised program, so that the supervisor can pause a thread there to
+//! expose races. Breakpoints are needed because an uncontended lock makes no system call.
 //!
 //! To let a thread continue past a breakpoint, the supervisor restores the original instruction. The breakpoint is
-//! rearmed only when a thread that may be paused reaches another breakpoint or begins a time slice. As a result, no
+//! rearmed only when a thread that may be paused reaches another breakpoint or is scheduled again. As a result, no
 //! instruction is single-stepped, and code that cannot be paused runs at full speed.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +18,7 @@ use crate::platform::thread::{Abort, Id, Outcome, Resume};
 /// The breakpoints in the memory of one process. A child process starts with a copy.
 #[derive(Clone, Default)]
 pub struct Breakpoints {
-    /// Whether the process's code has been searched for synchronization points.
+    /// Whether the process's code has been searched for lock operations (`SyncPoint`s).
     has_searched: bool,
     by_address: BTreeMap<u64, Breakpoint>,
     /// The addresses at which the original instruction is in place.
@@ -47,7 +48,8 @@ impl Breakpoints {
         }
     }
 
-    /// Writes the trap instruction for each disarmed breakpoint, unless its library has been unloaded.
+    /// Writes the trap instruction for each disarmed breakpoint. A breakpoint is skipped if the original instruction is
+    /// no longer there, as happens when its library is unloaded.
     fn arm(&mut self, tracee: Tracee) {
         for address in std::mem::take(&mut self.disarmed_addresses) {
             if code_at(tracee, address) == Some(self.by_address[&address].original_code) {
@@ -102,6 +104,8 @@ impl Guest {
                         return Ok(Some(pause));
                     }
                 }
+                // The thread is entering an unlock function. Set a breakpoint where the function returns, so that the
+                // thread can be paused just after it has released the lock.
                 SyncPoint::UnlockFunction => {
                     let return_address = registers.return_address(tracee)?;
                     self.breakpoints(id)
@@ -123,7 +127,7 @@ impl Guest {
     }
 
     /// Returns whether a thread's process has other threads. A single-threaded process needs no breakpoints. Setting
-    /// them would even be harmful, because a `vfork` child shares its parent's memory.
+    /// them could even be harmful: if the process is a `vfork` child, they would also appear in its parent's memory.
     fn has_other_threads(&self, id: Id) -> bool {
         let process = self.threads[&id].process;
         (self.threads.iter()).any(|(other, thread)| *other != id && thread.process == process)

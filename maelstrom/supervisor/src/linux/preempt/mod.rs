@@ -1,12 +1,14 @@
-//! Pauses threads in the middle of their work, so that other threads can overtake them.
+//! Pauses the threads of a guest (a supervised program) in the middle of their work, so that other threads can overtake
+//! them.
 //!
 //! Computation takes no virtual time, so a message handler normally finishes before the next input arrives. A pause
 //! keeps a thread stopped while time passes, as a heavily loaded operating system would. Every resulting schedule is
 //! also possible on Linux.
 //!
-//! A thread may be paused before and after a write to a standard stream, at any system call that yields, and at lock
-//! operations. Module `points` finds the lock operations, and module `breakpoints` traps them. Goroutines need no
-//! special handling: while one thread is paused, Go runs the other goroutines on its remaining threads.
+//! A thread may be paused before and after a write to a standard stream, at any system call that lets another thread
+//! run, and at lock operations. Each visit to such a place is a *pause opportunity*. Module `points` finds the lock
+//! operations, and module `breakpoints` traps them. Goroutines need no special handling: while one thread is paused, Go
+//! runs the other goroutines on its remaining threads.
 
 pub mod breakpoints;
 pub mod points;
@@ -21,9 +23,10 @@ use rand::{RngExt, SeedableRng};
 use super::guest::Guest;
 use super::thread::{Id, Outcome, Resume};
 
-/// Upper bounds for the length of a pause. Each pause uses a randomly chosen bound. The short bounds reorder threads at
-/// little cost. The long bound exceeds both the gap between requests at low rates and the 5 ms after which Python
-/// forces a thread to release the GIL. Longer pauses would come close to typical application timeouts.
+/// Upper bounds for the length of a pause. Each pause picks one bound at random, and then a length below that bound.
+/// The short bounds reorder threads at little cost. The long bound exceeds both the gap between requests at low rates
+/// and the 5 ms after which Python forces a thread to release the GIL. Longer pauses would come close to typical
+/// application timeouts.
 const DURATION_BOUNDS: [Duration; 3] = [
     Duration::from_micros(200),
     Duration::from_millis(2),
@@ -31,21 +34,22 @@ const DURATION_BOUNDS: [Duration; 3] = [
 ];
 
 /// A thread is paused at a given code location with probability 1/N. N is sampled from these values for each location
-/// and virtual second. If the probability were the same everywhere, pauses early in a handler would use up the time
-/// available for later ones.
+/// and virtual second. If the probability were the same everywhere, pauses early in a handler would use up the limited
+/// pause time (see [`DEBT_FACTOR`]), and later locations would rarely be tested.
 const PAUSE_ODDS: [u32; 3] = [2, 8, 32];
 
-/// Pauses are rate-limited by a debt, which decreases as virtual time passes. Each pause adds this multiple of its
-/// length to the debt. Even if every paused thread holds a lock, the guest can therefore run three quarters of the
-/// time, and no backlog builds up.
+/// Pauses are rate-limited by a *debt*, a duration that decreases as virtual time passes. Each pause adds this multiple
+/// of its length to the debt, so pauses take about a quarter of the time at most. Even if every paused thread holds a
+/// lock, the guest can therefore run for the other three quarters, and no backlog of requests builds up.
 const DEBT_FACTOR: u32 = 4;
 
 /// No pause begins while the debt exceeds this limit. A nonzero limit lets several threads be paused at once. With the
 /// constants above, consecutive pauses add up to less than 30 ms.
 const MAX_DEBT: Duration = Duration::from_millis(20);
 
-/// The maximum number of pause opportunities per time slice. Each opportunity costs a ptrace stop, so without a limit,
-/// a loop around a lock would be a thousand times slower. A typical message handler has about twenty opportunities.
+/// The maximum number of pause opportunities per time slice, which lasts from scheduling a thread until it yields or
+/// blocks. Each opportunity costs a ptrace stop, so without a limit, a loop around a lock would be a thousand times
+/// slower. A typical message handler has about twenty opportunities.
 const MAX_OPPORTUNITIES_PER_SLICE: u32 = 64;
 
 /// The state of a guest whose threads may be paused.
@@ -110,8 +114,9 @@ impl Guest {
         }
     }
 
-    /// Returns the number of pause opportunities for a time slice that begins now. A slice that begins inside a spin
-    /// loop has none, because the thread would pass different breakpoints in different runs.
+    /// Returns the number of pause opportunities for a time slice that begins now. A slice that resumes an interrupted
+    /// spin loop has none. The loop was interrupted at an arbitrary instruction, so the thread would pass different
+    /// breakpoints in different runs.
     pub(super) fn pause_opportunities(&self, resume: Resume) -> PauseOpportunities {
         let may_pause = self.preemption.as_ref().is_some_and(|preemption| {
             preemption.has_begun
@@ -139,7 +144,8 @@ impl Guest {
             .preemption
             .as_mut()
             .filter(|_| opportunities.try_consume())?;
-        // Put the seconds in the highest bits, which addresses do not use.
+        // Derive the odds from the seed, the location and the current virtual second. Reversing the bits of the seconds
+        // keeps them apart from the location, because addresses do not use the highest bits.
         let key = preemption.seed ^ location ^ self.clock.now().as_secs().reverse_bits();
         let mut location_rng = Xoshiro256PlusPlus::seed_from_u64(key);
         let odds = PAUSE_ODDS[location_rng.random_range(0..PAUSE_ODDS.len())];
@@ -159,7 +165,8 @@ impl Guest {
         Some(self.delay_thread(duration, resume))
     }
 
-    /// Removes the threads whose pause ends at this instant from `runnable`, unless no other thread can run.
+    /// Lets all other runnable threads go before those whose pause ends at this instant, by removing the latter from
+    /// `runnable`. If no other thread can run, `runnable` is left unchanged.
     ///
     /// If a thread is paused while holding an interpreter's global lock, it releases the lock only after the pause.
     /// Without this rule, the thread would reacquire the lock before any other thread had made much progress.

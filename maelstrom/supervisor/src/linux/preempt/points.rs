@@ -1,7 +1,9 @@
-//! Finds the synchronization points in a process's code.
+//! Finds the *synchronization points* in a process's code. These are the lock operations at which the supervisor may
+//! pause a thread to expose races.
 //!
 //! Go and Rust inline their lock operations, so their synchronization points are the program's atomic instructions.
-//! Other languages call the C library's lock functions. Neither method needs a symbol table.
+//! Other languages call the C library's lock functions. Both kinds of points can be found even in a stripped
+//! executable.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -15,7 +17,8 @@ use crate::platform::go::functions as go;
 use crate::platform::kernel::tracee::Tracee;
 
 /// The C library functions that release a lock. `sem_post` is included because Python's locks are semaphores. `fputs`
-/// and `fwrite` lock a stream internally, as happens for each `<<` on `std::cout`.
+/// and `fwrite` are included because they lock and unlock a stream internally. C++ calls them for each `<<` on
+/// `std::cout`.
 const UNLOCK_FUNCTIONS: [&str; 6] = [
     "pthread_mutex_unlock",
     "pthread_rwlock_unlock",
@@ -40,7 +43,8 @@ pub enum SyncPoint {
 #[derive(Default)]
 pub struct SyncPointCache(BTreeMap<FileVersion, Vec<(u64, SyncPoint)>>);
 
-/// Identifies the contents of a file, which the user may rebuild while a guest runs.
+/// Identifies one version of a file. The path is not enough, because the user may rebuild a program during a
+/// simulation.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct FileVersion {
     device: u64,

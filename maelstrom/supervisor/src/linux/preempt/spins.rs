@@ -1,8 +1,9 @@
-//! Detects that a thread is spinning on a lock held by a paused thread, and blocks the spinning thread.
+//! Detects that a thread is spinning on a lock held by a paused thread, and blocks the spinning thread. The supervisor
+//! pauses threads on purpose to expose races, and runs only one thread at a time, so such a spin would never end.
 //!
-//! A spin loop makes no system calls, so the watchdog has to interrupt it. The interrupt arrives at an arbitrary
-//! instruction, and must not affect the run. The thread is therefore blocked only if its registers keep returning to
-//! the same state, which means that it is making no progress.
+//! A spin loop makes no system calls, so the supervisor's watchdog thread has to interrupt it. The interrupt arrives at
+//! an arbitrary instruction, and must not make the run nondeterministic. The thread is therefore blocked only if its
+//! registers keep returning to the same state, which means that it is making no progress.
 
 use super::Pause;
 use crate::platform::arch::Registers;
@@ -12,7 +13,7 @@ use crate::platform::thread::{Id, Outcome, Resume, State, Thread};
 
 /// A thread is considered to be spinning if this many of its last [`SAMPLE_WINDOW`] samples are equal. A spin loop has
 /// only a few instructions, so equal samples are likely. An interpreter's loop can also repeat a state, but it has
-/// hundreds of instructions.
+/// hundreds of instructions, so its samples are rarely equal.
 const MIN_EQUAL_SAMPLES: usize = 4;
 const SAMPLE_WINDOW: usize = 8;
 
@@ -30,7 +31,8 @@ impl RegisterSamples {
 }
 
 impl Guest {
-    /// Enables spin detection for a thread's time slice if the thread could be waiting for a preempted thread.
+    /// Enables spin detection for the thread that is about to run, if another thread could be holding a lock that it
+    /// needs. That is the case if another thread is paused or ready to run.
     pub(in crate::platform) fn watch_for_spins(&self, id: Id) {
         if self
             .preemption
@@ -48,8 +50,8 @@ impl Guest {
         }
     }
 
-    /// Blocks a spinning thread until the paused threads have run. Detecting a spin takes 0.1 s of real time, so
-    /// threads are never paused at those locations again.
+    /// Blocks a spinning thread until the paused threads have run. Detecting a spin is slow (0.1 s of real time), so
+    /// the code locations of the current pauses are never used for pauses again.
     pub(in crate::platform) fn wait_for_paused_threads(&mut self) -> Outcome {
         let pauses: Vec<Pause> = self.active_pauses().collect();
         if let Some(preemption) = &mut self.preemption {
