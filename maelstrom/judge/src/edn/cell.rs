@@ -25,7 +25,7 @@ const KEYWORD: u64 = 3;
 const SYMBOL: u64 = 4;
 const VECTOR: u64 = 5;
 const LIST: u64 = 6;
-const OTHER: u64 = 7;
+const FULL_VALUE: u64 = 7;
 
 /// The payload of a list holds its start index and its length, and the length takes this many bits. A list whose length
 /// does not fit is stored as a full value.
@@ -89,8 +89,8 @@ pub(crate) struct Cells {
     texts: Vec<Arc<str>>,
     text_ids: HashMap<Arc<str>, u32>,
     /// The values that have no compact form, such as maps and floats.
-    others: Vec<Value>,
-    other_ids: HashMap<Value, u32>,
+    full_values: Vec<Value>,
+    full_value_ids: HashMap<Value, u32>,
 }
 
 impl Cells {
@@ -111,7 +111,7 @@ impl Cells {
 
     /// Returns whether any value is stored as a full `Value` instead of in compact form.
     pub fn has_full_values(&self) -> bool {
-        !self.others.is_empty()
+        !self.full_values.is_empty()
     }
 
     /// Returns whether the arena contains the name `text`, either as an interned string or as a key of a stored map.
@@ -120,7 +120,8 @@ impl Cells {
             let mut fields = value.as_map().into_iter().flatten();
             fields.any(|(name, value)| name.as_name() == Some(text) || has_key(value, text))
         }
-        self.text_ids.contains_key(text) || self.others.iter().any(|value| has_key(value, text))
+        self.text_ids.contains_key(text)
+            || self.full_values.iter().any(|value| has_key(value, text))
     }
 
     pub fn str(&mut self, text: &str) -> Cell {
@@ -145,12 +146,15 @@ impl Cells {
 
     /// Stores a value as a full `Value`, without compacting it.
     pub fn store_full_value(&mut self, value: Value) -> Cell {
-        let next_id = self.others.len() as u32;
-        let id = *self.other_ids.entry(value).or_insert_with_key(|value| {
-            self.others.push(value.clone());
-            next_id
-        });
-        Cell::new(OTHER, id.into())
+        let next_id = self.full_values.len() as u32;
+        let id = *self
+            .full_value_ids
+            .entry(value)
+            .or_insert_with_key(|value| {
+                self.full_values.push(value.clone());
+                next_id
+            });
+        Cell::new(FULL_VALUE, id.into())
     }
 
     /// Stores a value in its most compact form, and returns its cell.
@@ -181,10 +185,12 @@ impl Cells {
             Value::Bool(flag) => Some(if *flag { Cell::TRUE } else { Cell::FALSE }),
             Value::Str(name) => text(STR, name),
             Value::Keyword(name) => text(KEYWORD, name),
-            _ => value
-                .as_int()
-                .and_then(Cell::int)
-                .or_else(|| Some(Cell::new(OTHER, (*self.other_ids.get(value)?).into()))),
+            _ => value.as_int().and_then(Cell::int).or_else(|| {
+                Some(Cell::new(
+                    FULL_VALUE,
+                    (*self.full_value_ids.get(value)?).into(),
+                ))
+            }),
         }
     }
 
@@ -199,7 +205,7 @@ impl Cells {
             SYMBOL => Value::Symbol(text()),
             VECTOR => Value::Vector(items().collect()),
             LIST => Value::List(items().collect()),
-            OTHER => self.others[cell.payload()].clone(),
+            FULL_VALUE => self.full_values[cell.payload()].clone(),
             _ if cell.is_nil_or_absent() => Value::Nil,
             _ => Value::Bool(cell == Cell::TRUE),
         }
@@ -239,12 +245,12 @@ impl Cells {
 
     /// Returns the value if it is stored as a full `Value`.
     pub fn as_full_value(&self, cell: Cell) -> Option<&Value> {
-        (cell.tag() == OTHER).then(|| &self.others[cell.payload()])
+        (cell.tag() == FULL_VALUE).then(|| &self.full_values[cell.payload()])
     }
 
-    /// Returns the interned string with the ID `text`.
-    pub fn interned_text(&self, text: u32) -> &Arc<str> {
-        &self.texts[text as usize]
+    /// Returns the interned string with the given ID.
+    pub fn interned_text(&self, id: u32) -> &Arc<str> {
+        &self.texts[id as usize]
     }
 
     /// Returns the total number of list elements stored.
@@ -268,8 +274,8 @@ impl Cells {
                 .iter()
                 .map(|text| self.intern_text(text))
                 .collect(),
-            others: source
-                .others
+            full_values: source
+                .full_values
                 .iter()
                 .map(|value| self.store_full_value(value.clone()).payload() as u32)
                 .collect(),
@@ -301,13 +307,13 @@ pub(crate) struct CellMapping {
     /// The new ID of each interned string, indexed by its old ID.
     texts: Vec<u32>,
     /// The new ID of each full value, indexed by its old ID.
-    others: Vec<u32>,
+    full_values: Vec<u32>,
 }
 
 impl CellMapping {
     /// Translates the ID of an interned string.
-    pub fn remap_text_id(&self, text: u32) -> u32 {
-        self.texts.get(text as usize).copied().unwrap_or(0)
+    pub fn remap_text_id(&self, old_id: u32) -> u32 {
+        self.texts.get(old_id as usize).copied().unwrap_or(0)
     }
 
     /// Translates a cell.
@@ -315,7 +321,7 @@ impl CellMapping {
         let payload = match cell.tag() {
             STR | KEYWORD | SYMBOL => self.texts[cell.payload()].into(),
             VECTOR | LIST => (cell.payload() + (self.element_offset << LENGTH_BITS)) as u64,
-            OTHER => self.others[cell.payload()].into(),
+            FULL_VALUE => self.full_values[cell.payload()].into(),
             _ => return cell,
         };
         Cell::new(cell.tag(), payload)

@@ -98,7 +98,7 @@ pub fn write_fields<'a>(
         if i > 0 {
             out.push(',');
         }
-        write_json_text(name, out);
+        write_json_string(name, out);
         out.push(':');
         write_json(value, out);
     }
@@ -106,7 +106,7 @@ pub fn write_fields<'a>(
 }
 
 /// Appends `text` to `out` as a quoted and escaped JSON string.
-pub(crate) fn write_json_text(text: &str, out: &mut String) {
+pub(crate) fn write_json_string(text: &str, out: &mut String) {
     let needs_escape = |byte: u8| matches!(byte, b'"' | b'\\' | 0..=0x1f);
     let mut rest = text;
     out.push('"');
@@ -178,7 +178,7 @@ impl Value {
                     if human_readable && !name.is_empty() && name.chars().all(is_word_char) {
                         out.push_str(&name);
                     } else {
-                        write_json_text(&name, out);
+                        write_json_string(&name, out);
                     }
                     out.push_str(colon);
                     value.write_like_json(human_readable, out);
@@ -187,7 +187,7 @@ impl Value {
             }
             Value::Tagged(tagged) => tagged.1.write_like_json(human_readable, out),
             Value::Str(text) | Value::Keyword(text) | Value::Symbol(text) if !human_readable => {
-                write_json_text(text, out);
+                write_json_string(text, out);
             }
             Value::Str(word) | Value::Keyword(word) | Value::Symbol(word) if is_word(word) => {
                 out.push_str(word);

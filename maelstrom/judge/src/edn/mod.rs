@@ -28,7 +28,7 @@ pub(crate) use cell::{Cell, Cells};
 pub(crate) use instant::{Instant, nanoseconds_of_day};
 pub use integer::{BigInt, Int};
 pub use json::write_fields;
-pub(crate) use json::write_json_text;
+pub(crate) use json::write_json_string;
 pub use json::{is_json_integer, json_text, parse_json};
 pub use map::Map;
 pub use read::{MAX_DEPTH, ParseError, parse, parse_all};

@@ -88,10 +88,10 @@ pub(crate) struct Reader<'t> {
 
 impl<'t> Reader<'t> {
     /// Creates a lenient reader, for files written by people or by other programs.
-    pub fn new(text: &'t str, notation: Notation, place: TextPosition) -> Reader<'t> {
+    pub fn new(text: &'t str, notation: Notation, position: TextPosition) -> Reader<'t> {
         Reader {
             text,
-            position: place,
+            position,
             notation,
             is_lenient: true,
             depth: 0,
@@ -222,7 +222,7 @@ impl<'t> Reader<'t> {
         let Some((cell, length)) =
             parse_small_integer(&self.text.as_bytes()[self.position.byte_offset..])
         else {
-            return self.read_non_integer(byte, cells);
+            return self.read_value_slow(byte, cells);
         };
         self.position.byte_offset += length;
         Ok(cell)
@@ -237,7 +237,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Reads any value that the fast path for small integers did not accept. `byte` is the value's first byte.
-    fn read_non_integer(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
+    fn read_value_slow(&mut self, byte: u8, cells: &mut Cells) -> Result<Cell, ParseError> {
         self.increase_depth()?;
         let value = match (byte, self.notation) {
             (b'"', _) => self.read_string(cells),

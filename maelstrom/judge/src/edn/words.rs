@@ -15,7 +15,7 @@ pub(crate) fn look_up<T: Copy>(table: &[(T, &str)], word: &str) -> Option<T> {
     let normalized = normalize_name(word);
     let row = table
         .iter()
-        .find(|(_, words)| words.split(' ').any(|word| word == normalized));
+        .find(|(_, words)| words.split(' ').any(|candidate| candidate == normalized));
     row.map(|(meaning, _)| *meaning)
 }
 
@@ -44,7 +44,7 @@ mod tests {
     use crate::notation::value;
 
     #[test]
-    fn words_omits_unnecessary_quotes() {
+    fn readable_text_omits_unnecessary_quotes() {
         for (edn, words) in [
             ("nil", "nothing"),
             (":net-timeout", "net-timeout"),

@@ -5,7 +5,7 @@
 
 mod keys;
 mod latencies;
-mod sharing;
+mod value_cache;
 mod well_formed;
 mod write;
 
@@ -18,7 +18,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::edn::Value;
-use sharing::ValueCache;
+use value_cache::ValueCache;
 
 pub use crate::external::read::{read_bytes, read_edn, read_file, read_jsonl};
 pub use crate::external::reader::{

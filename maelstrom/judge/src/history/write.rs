@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::{History, Operation, Process};
-use crate::edn::{Value, write_json_text};
+use crate::edn::{Value, write_json_string};
 
 impl Process {
     /// Returns the process as it appears in a history file.
@@ -113,10 +113,10 @@ impl Operation {
         let prefix = format_args!("{{\"index\":{index},\"time\":{time},\"type\":\"{kind}\",\"f\":");
         out.write_fmt(prefix)
             .expect("writing to a string cannot fail");
-        write_json_text(&self.f, out);
+        write_json_string(&self.f, out);
         let mut write_field = |name: &str, value: &Value| {
             out.push(',');
-            write_json_text(name, out);
+            write_json_string(name, out);
             out.push(':');
             value.write_plain_json(out);
         };
@@ -126,7 +126,7 @@ impl Operation {
             .for_each(|(name, value)| write_field(name, value));
         if include_edn {
             out.push_str(",\"edn\":");
-            write_json_text(&self.edn_line(), out);
+            write_json_string(&self.edn_line(), out);
         }
         out.push('}');
     }

@@ -39,7 +39,7 @@ pub type MicroOp = (bool, u64);
 struct State {
     keys: BTreeMap<u64, Vec<(u64, u64)>>,
     /// The number of commits so far, which is also the number of the latest commit.
-    commits: u64,
+    commit_count: u64,
 }
 
 impl State {
@@ -47,22 +47,22 @@ impl State {
         self.keys
             .entry(key)
             .or_default()
-            .push((self.commits, value));
+            .push((self.commit_count, value));
     }
 
     /// Returns the values written to a key up to and including the commit `commit_number`, in order.
-    fn read(&self, key: u64, commits: u64) -> Vec<u64> {
+    fn read(&self, key: u64, commit_number: u64) -> Vec<u64> {
         let writes = self.keys.get(&key).into_iter().flatten();
         writes
-            .filter(|(commit, _)| *commit <= commits)
+            .filter(|(commit, _)| *commit <= commit_number)
             .map(|(_, value)| *value)
             .collect()
     }
 
     /// Returns whether the key was written after the commit `commit_number`.
-    fn was_written_after(&self, key: u64, commits: u64) -> bool {
+    fn was_written_after(&self, key: u64, commit_number: u64) -> bool {
         let last = self.keys.get(&key).and_then(|writes| writes.last());
-        last.is_some_and(|(commit, _)| *commit > commits)
+        last.is_some_and(|(commit, _)| *commit > commit_number)
     }
 }
 
@@ -146,7 +146,7 @@ impl Database {
         let txn: Vec<_> = txn.collect();
         self.record_entry(self.clients[client].process, Kind::Invoke, &txn, &[]);
         let client_state = &mut self.clients[client];
-        (client_state.txn, client_state.snapshot) = (txn, self.state.commits);
+        (client_state.txn, client_state.snapshot) = (txn, self.state.commit_count);
     }
 
     /// Executes the next micro-operation of a client's transaction, or finishes the transaction if none remain. At the
@@ -154,7 +154,7 @@ impl Database {
     fn advance_txn(&mut self, client: usize, outcome_sample: u8) {
         let is_atomic = matches!(self.isolation, Isolation::Serial | Isolation::Stale);
         if is_atomic && self.clients[client].next_op_index == 0 {
-            self.state.commits += 1;
+            self.state.commit_count += 1;
         }
         while let Some(&micro_op) = self.clients[client]
             .txn
@@ -183,7 +183,7 @@ impl Database {
             key,
             match self.isolation {
                 Isolation::Snapshot => client_state.snapshot,
-                Isolation::Stale if is_read_only => self.state.commits.saturating_sub(5),
+                Isolation::Stale if is_read_only => self.state.commit_count.saturating_sub(5),
                 _ => u64::MAX,
             },
         );
@@ -214,7 +214,7 @@ impl Database {
         let has_conflict = self.isolation == Isolation::Snapshot
             && writes().any(|(_, key, _)| self.state.was_written_after(*key, snapshot));
         if self.is_buffered() && !has_conflict {
-            self.state.commits += 1;
+            self.state.commit_count += 1;
             writes().for_each(|&(_, key, value)| self.state.write(key, value));
         }
         let (kind, reads) = match outcome_sample {

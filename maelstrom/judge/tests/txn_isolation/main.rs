@@ -83,7 +83,7 @@ proptest! {
 }
 
 /// Generates `txn_count` pseudorandom transactions, and a schedule that determines how the clients interleave them.
-fn random_workload(txns: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
+fn random_workload(txn_count: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
     let mut state = 88_172_645_463_325_252_u64;
     let mut next_random = move || {
         // Marsaglia's xorshift.
@@ -98,7 +98,7 @@ fn random_workload(txns: usize) -> (Vec<Vec<MicroOp>>, Vec<u8>) {
             u64::from((n >> 1).trailing_ones()).min(9),
         )
     };
-    let txns = (0..txns)
+    let txns = (0..txn_count)
         .map(|_| {
             (0..=next_random() % 4)
                 .map(|_| micro_op(next_random()))

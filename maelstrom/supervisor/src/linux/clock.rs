@@ -41,7 +41,7 @@ const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1000);
 #[derive(Clone, Copy, Debug)]
 pub enum Deadline {
     /// A virtual time.
-    At(Duration),
+    Virtual(Duration),
     /// A wall-clock time. The corresponding virtual time depends on the offset of the guest's wall clock, which can
     /// change during the wait.
     Wall(Duration),
@@ -53,7 +53,7 @@ impl Deadline {
         if is_wall_clock(id) {
             Deadline::Wall(reading)
         } else {
-            Deadline::At(reading.saturating_sub(MONOTONIC_ORIGIN))
+            Deadline::Virtual(reading.saturating_sub(MONOTONIC_ORIGIN))
         }
     }
 }
@@ -142,13 +142,13 @@ impl Clock {
     /// Returns the deadline at which the monotonic clock has advanced by `timeout`.
     pub fn after(&self, timeout: Duration) -> Deadline {
         let reading = Duration::from_nanos(self.memory.load(MONOTONIC_CLOCK_SHM_OFFSET) as u64);
-        Deadline::At(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)
+        Deadline::Virtual(self.now.max(reading.saturating_sub(MONOTONIC_ORIGIN)) + timeout)
     }
 
     /// Returns the exact virtual time of a deadline.
     pub fn time_of(&self, deadline: Deadline) -> Duration {
         match deadline {
-            Deadline::At(time) => time,
+            Deadline::Virtual(time) => time,
             Deadline::Wall(reading) => reading.saturating_sub(self.wall_origin),
         }
     }

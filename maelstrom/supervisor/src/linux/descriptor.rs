@@ -31,7 +31,7 @@ impl Drop for ForkBarrier {
 
 impl Descriptor {
     /// Duplicates the descriptor `fd` of the process that `pidfd` refers to.
-    pub fn copy(pidfd: &OwnedFd, fd: i32) -> io::Result<Descriptor> {
+    pub fn duplicate(pidfd: &OwnedFd, fd: i32) -> io::Result<Descriptor> {
         let file = rustix::process::pidfd_getfd(pidfd, fd, PidfdGetfdFlags::empty())?;
         Descriptor::new(file)
     }

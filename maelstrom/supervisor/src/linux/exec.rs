@@ -93,7 +93,7 @@ impl Guest {
             )?
             .map_err(denied_error("seccomp"))?;
         injector
-            .call(Sysno::seccomp, &filter.load(tracee)?)?
+            .call(Sysno::seccomp, &filter.copy_to_guest(tracee)?)?
             .map_err(denied_error("seccomp"))?;
         Ok(injector.finish()?)
     }

@@ -53,7 +53,7 @@ pub enum Filter {
 impl Filter {
     /// Copies the filter into a guest. Returns the arguments of the `seccomp` call that installs it
     /// in all threads of the process.
-    pub fn load(self, tracee: Tracee) -> io::Result<[u64; 3]> {
+    pub fn copy_to_guest(self, tracee: Tracee) -> io::Result<[u64; 3]> {
         static STANDARD: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::Standard));
         static POLLED_STDIN: LazyLock<Vec<u8>> = LazyLock::new(|| encode(Filter::PolledStdin));
         let program: &[u8] = match self {

@@ -250,7 +250,7 @@ impl Guest {
     /// Returns a duplicate of the file descriptor `fd` in the process of thread `id`.
     pub(super) fn descriptor(&self, id: Id, fd: u64) -> io::Result<Descriptor> {
         let process = &self.processes[&self.threads[&id].process];
-        Descriptor::copy(&process.pidfd, fd as i32)
+        Descriptor::duplicate(&process.pidfd, fd as i32)
     }
 }
 

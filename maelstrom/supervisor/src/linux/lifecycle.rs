@@ -257,7 +257,7 @@ impl Guest {
     fn wake_where(&mut self, has_occurred: impl Fn(Id, &Event) -> bool) {
         for thread in self.threads.values_mut() {
             if thread
-                .wait()
+                .current_wait()
                 .is_some_and(|wait| has_occurred(thread.process, &wait.event))
             {
                 thread.wake();

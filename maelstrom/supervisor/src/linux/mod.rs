@@ -45,7 +45,7 @@ struct SharedState {
     max_cpu_time: Duration,
     mounts: RefCell<Mounts>,
     preemption_enabled: Cell<bool>,
-    points: RefCell<SyncPointCache>,
+    sync_points: RefCell<SyncPointCache>,
     _pin: PinGuard,
 }
 
@@ -62,7 +62,7 @@ impl Supervisor {
             max_cpu_time,
             mounts: RefCell::default(),
             preemption_enabled: Cell::new(false),
-            points: RefCell::default(),
+            sync_points: RefCell::default(),
             _pin,
         })))
     }

@@ -40,7 +40,7 @@ const MAX_SUSPENSION: Duration = Duration::from_millis(50);
 /// If several threads are runnable, the scheduled thread is made to yield at its next write to a standard stream with
 /// probability 1/N, where N is this number. This exposes races around logging and sending. Each such yield costs
 /// several ptrace stops, because these writes normally bypass the supervisor.
-const PREEMPTION_ODDS: u32 = 4;
+const YIELD_AT_WRITE_ODDS: u32 = 4;
 
 /// The number of times that a thread may poll or yield without blocking. Event loops do so a few times per message. A
 /// thread that exceeds this limit is considered to be in a busy loop, and is delayed at each further poll.
@@ -104,7 +104,7 @@ impl Guest {
                 [only] => (only, false),
                 _ => (
                     runnable[self.scheduler_rng.random_range(0..runnable.len())],
-                    self.scheduler_rng.random_ratio(1, PREEMPTION_ODDS),
+                    self.scheduler_rng.random_ratio(1, YIELD_AT_WRITE_ODDS),
                 ),
             };
             self.reset_fast_paths(is_only_runnable);
@@ -155,7 +155,8 @@ impl Guest {
         );
         let mut waiter_ids = Vec::new();
         for (id, thread) in &self.threads {
-            if let Some(Event::Files(awaited_files)) = thread.wait().map(|wait| &wait.event) {
+            if let Some(Event::Files(awaited_files)) = thread.current_wait().map(|wait| &wait.event)
+            {
                 files.extend(
                     awaited_files
                         .iter()
@@ -380,7 +381,7 @@ impl Guest {
     fn handle_watchdog_alarm(&mut self, id: Id, time_slice: &mut TimeSlice) -> HandlerResult {
         let registers = self.thread(id).tracee.registers()?;
         match self.shared.watchdog.take_alarm() {
-            Some(Alarm::Spin(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
+            Some(Alarm::CpuLimit(cpu_time)) => Err(Error::Spin { cpu_time }.into()),
             Some(Alarm::Computing) if time_slice.samples.add_and_detect_spin(registers) => {
                 Ok(self.wait_for_paused_threads())
             }

@@ -72,7 +72,8 @@ impl Thread {
         }
     }
 
-    pub fn wait(&self) -> Option<&Wait> {
+    /// Returns the wait that the thread is blocked in, or `None` if the thread is ready to run.
+    pub fn current_wait(&self) -> Option<&Wait> {
         match &self.state {
             State::Ready(_) => None,
             State::Waiting(wait) => Some(wait),
@@ -81,13 +82,13 @@ impl Thread {
 
     /// Returns whether the thread is waiting for a descriptor to become writable.
     pub fn is_waiting_to_write(&self) -> bool {
-        matches!(self.wait().map(|wait| &wait.event), Some(Event::Files(files))
+        matches!(self.current_wait().map(|wait| &wait.event), Some(Event::Files(files))
             if files.iter().any(|(_, events)| events.contains(PollFlags::OUT)))
     }
 
     /// Ends the thread's wait because its event has occurred.
     pub fn wake(&mut self) {
-        if let Some(wait) = self.wait() {
+        if let Some(wait) = self.current_wait() {
             self.state = State::Ready(wait.on_event);
         }
     }

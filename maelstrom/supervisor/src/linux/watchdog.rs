@@ -41,7 +41,7 @@ pub enum Alarm {
     /// The thread has been running for a while, and might be spinning on a lock.
     Computing,
     /// The CPU time limit per step or per instant was reached. The field is the CPU time used.
-    Spin(Duration),
+    CpuLimit(Duration),
     /// The thread has been asleep in a system call for too long.
     Blocked,
 }
@@ -190,9 +190,9 @@ impl Sampler {
         }
 
         if self.step_cpu >= max_cpu_time {
-            Some(Alarm::Spin(self.step_cpu))
+            Some(Alarm::CpuLimit(self.step_cpu))
         } else if self.instant_cpu + supervisor_cpu >= INSTANT_LIMIT_FACTOR * max_cpu_time {
-            Some(Alarm::Spin(self.instant_cpu + supervisor_cpu))
+            Some(Alarm::CpuLimit(self.instant_cpu + supervisor_cpu))
         } else if !usage.is_sleeping {
             self.blocked_time = Duration::ZERO;
             (state.computing_alarm_enabled && self.step_cpu >= COMPUTING_ALARM_THRESHOLD)

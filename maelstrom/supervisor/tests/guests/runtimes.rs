@@ -5,15 +5,15 @@ use std::process::Command;
 
 use crate::{can_trace, compile, guest_output, is_installed, source_path};
 
-fn assert_output_depends_on_seed(command: impl Fn() -> Command) {
+fn assert_seed_determines_output(command: impl Fn() -> Command) {
     let [first, replay, other] = [1, 1, 2].map(|seed| guest_output(command(), seed));
     assert_eq!(first, replay);
     assert_ne!(first, other);
 }
 
-fn assert_script_output_depends_on_seed(tool: &str, arguments: &[&str]) {
+fn assert_seed_determines_script_output(tool: &str, arguments: &[&str]) {
     if is_installed(tool) {
-        assert_output_depends_on_seed(|| {
+        assert_seed_determines_output(|| {
             let mut command = Command::new(tool);
             command.args(arguments);
             command
@@ -28,7 +28,7 @@ fn go_is_deterministic() {
     }
     if is_installed("go") {
         let program = compile(&["go", "build"], "threads.go");
-        assert_output_depends_on_seed(|| Command::new(&program));
+        assert_seed_determines_output(|| Command::new(&program));
     }
 }
 
@@ -39,7 +39,7 @@ fn cpp_random_device_is_deterministic() {
     }
     if is_installed("g++") {
         let program = compile(&["g++"], "random.cpp");
-        assert_output_depends_on_seed(|| Command::new(&program));
+        assert_seed_determines_output(|| Command::new(&program));
     }
 }
 
@@ -49,7 +49,7 @@ fn python_is_deterministic() {
         return;
     }
     // Pass -B so that the first run writes no bytecode cache, which would change the second run.
-    assert_script_output_depends_on_seed(
+    assert_seed_determines_script_output(
         "python3",
         &["-B", source_path("threads.py").to_str().unwrap()],
     );
@@ -62,7 +62,7 @@ fn ruby_is_deterministic() {
     }
     let script =
         "4.times.map { |i| Thread.new { sleep 60; p [i, rand, Time.now.nsec] } }.each(&:join)";
-    assert_script_output_depends_on_seed("ruby", &["-e", script]);
+    assert_seed_determines_script_output("ruby", &["-e", script]);
 }
 
 #[test]
@@ -73,5 +73,5 @@ fn node_js_is_deterministic() {
     let script =
         "setTimeout(() => console.log(Math.random(), crypto.randomUUID(), Date.now()), 60000)";
     let script = format!("const crypto = require('crypto'); {script}");
-    assert_script_output_depends_on_seed("node", &["-e", &script]);
+    assert_seed_determines_script_output("node", &["-e", &script]);
 }

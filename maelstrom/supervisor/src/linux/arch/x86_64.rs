@@ -10,7 +10,7 @@ use syscalls::Sysno;
 
 use super::{FUNCTION_SIZE, LegacyCall, WALL_CLOCK_MASK};
 use crate::platform::clock;
-use crate::platform::go::shortcuts;
+use crate::platform::go::fast_paths;
 use crate::platform::kernel::tracee::Tracee;
 
 pub const SECCOMP_ARCH: TargetArch = TargetArch::x86_64;
@@ -135,11 +135,11 @@ std::arch::global_asm!(
     "2: mov eax, 35; ret",
     ".org eddy_supervisor_code + 7 * {size}",
     ".popsection",
-    sleeps_left = const SHARED_ADDRESS + shortcuts::SLEEPS_LEFT_OFFSET as u64,
-    wake_count = const SHARED_ADDRESS + shortcuts::WAKE_COUNT_OFFSET as u64,
-    wakes = const SHARED_ADDRESS + shortcuts::WAKE_ADDRESSES_OFFSET as u64,
-    max_wakes = const shortcuts::MAX_WAKES,
-    short_sleep = const shortcuts::SHORT_SLEEP_NANOS,
+    sleeps_left = const SHARED_ADDRESS + fast_paths::SLEEPS_LEFT_OFFSET as u64,
+    wake_count = const SHARED_ADDRESS + fast_paths::WAKE_COUNT_OFFSET as u64,
+    wakes = const SHARED_ADDRESS + fast_paths::WAKE_ADDRESSES_OFFSET as u64,
+    max_wakes = const fast_paths::MAX_WAKES,
+    short_sleep = const fast_paths::SHORT_SLEEP_NANOS,
     size = const FUNCTION_SIZE,
     wall_clocks = const WALL_CLOCK_MASK,
     wall = const SHARED_ADDRESS + clock::WALL_CLOCK_SHM_OFFSET as u64,

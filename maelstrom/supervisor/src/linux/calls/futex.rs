@@ -52,7 +52,7 @@ impl Guest {
             libc::FUTEX_WAIT => {
                 let timeout = read_timespec(tracee, timeout_or_value2)?;
                 let deadline = timeout.map(|duration| match duration {
-                    Duration::ZERO => Deadline::At(self.clock.now()),
+                    Duration::ZERO => Deadline::Virtual(self.clock.now()),
                     _ => self.clock.after(duration),
                 });
                 self.await_futex(id, futex, deadline)
@@ -217,7 +217,7 @@ impl Guest {
 }
 
 fn awaited_futex(thread: &Thread) -> Option<&Futex> {
-    match &thread.wait()?.event {
+    match &thread.current_wait()?.event {
         Event::Futex(futex) => Some(futex),
         _ => None,
     }

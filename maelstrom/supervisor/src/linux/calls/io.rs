@@ -39,8 +39,8 @@ impl Guest {
             }
             return Ok(Outcome::returning(total));
         }
-        let is_empty = call == Sysno::read && arguments[2] == 0;
-        if is_empty
+        let is_zero_length = call == Sysno::read && arguments[2] == 0;
+        if is_zero_length
             || file.file_type() == FileType::RegularFile
             || !file.poll(PollFlags::IN)?.is_empty()
         {

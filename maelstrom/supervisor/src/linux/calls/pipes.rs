@@ -76,7 +76,7 @@ impl Guest {
             is_writer: access == libc::O_WRONLY,
         };
         let peer = self.threads.values_mut().find(|thread| {
-            matches!(thread.wait().map(|wait| &wait.event), Some(Event::FifoPeer(other))
+            matches!(thread.current_wait().map(|wait| &wait.event), Some(Event::FifoPeer(other))
                 if other.inode == end.inode && other.is_writer != end.is_writer)
         });
         if let Some(peer) = peer {

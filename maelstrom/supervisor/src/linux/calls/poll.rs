@@ -17,10 +17,10 @@ use crate::platform::thread::{Abort, Event, HandlerResult, Id, Outcome, Resume, 
 const MAX_FILES: usize = 1 << 20;
 
 /// The events to poll for each of the three `select` sets: read, write and exception.
-const SELECT_EVENTS: [PollFlags; 3] = [PollFlags::IN, PollFlags::OUT, PollFlags::PRI];
+const SELECT_POLLED_EVENTS: [PollFlags; 3] = [PollFlags::IN, PollFlags::OUT, PollFlags::PRI];
 
 /// The events that make a descriptor ready in each set. Errors and hang-ups do not count for the exception set.
-const SELECT_RESULTS: [PollFlags; 3] = [
+const SELECT_READY_EVENTS: [PollFlags; 3] = [
     PollFlags::IN.union(PollFlags::HUP).union(PollFlags::ERR),
     PollFlags::OUT.union(PollFlags::ERR),
     PollFlags::PRI,
@@ -38,7 +38,7 @@ struct SelectEntry {
 
 impl SelectEntry {
     fn is_ready(&self) -> bool {
-        self.events.intersects(SELECT_RESULTS[self.set])
+        self.events.intersects(SELECT_READY_EVENTS[self.set])
     }
 }
 
@@ -123,7 +123,7 @@ impl Guest {
                 // Skip a descriptor if it has a hang-up that its set does not report. Otherwise, the hang-up would end
                 // every wait immediately.
                 .filter(|entry| entry.events.is_empty() || entry.is_ready())
-                .map(|entry| (entry.file, SELECT_EVENTS[entry.set]))
+                .map(|entry| (entry.file, SELECT_POLLED_EVENTS[entry.set]))
                 .collect();
             Ok(Wait::new(Event::Files(files), resume)
                 .on_signal(Some(on_signal))
@@ -196,7 +196,7 @@ impl Guest {
             for fd in 0..(nfds as u32 as usize).min(MAX_FILES) {
                 if bits[fd / 8] >> (fd % 8) & 1 == 1 {
                     let file = self.descriptor(id, fd as u64)?;
-                    let events = file.poll(SELECT_EVENTS[set])?;
+                    let events = file.poll(SELECT_POLLED_EVENTS[set])?;
                     entries.push(SelectEntry {
                         set,
                         fd,

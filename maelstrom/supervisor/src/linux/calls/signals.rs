@@ -73,7 +73,7 @@ impl Thread {
         if self.pending_signals != PendingSignals::Possible {
             return None;
         }
-        let wait = self.wait()?;
+        let wait = self.current_wait()?;
         let masks = SignalMasks::read(self.tracee)?;
         if matches!(wait.event, Event::Signals(awaited_signals) if masks.pending & awaited_signals != 0)
         {

@@ -115,7 +115,7 @@ impl Guest {
             let interval = timer.interval.as_nanos();
             if let Some(period_offset) = lateness.checked_rem(interval) {
                 let next = timer.interval - Duration::from_nanos(period_offset as u64);
-                timer.deadline = Some(Deadline::At(now + next));
+                timer.deadline = Some(Deadline::Virtual(now + next));
             }
             let count = 1 + lateness.checked_div(interval).unwrap_or(0) as u64;
             expirations.push((*key, timer.action, count));

@@ -8,10 +8,10 @@
 //!
 //! Module `functions` is not an optimization. It finds the synchronization points at which goroutines can be preempted.
 
+pub mod fast_paths;
 pub mod functions;
 pub mod monitor;
 pub mod poller;
-pub mod shortcuts;
 mod symbols;
 
 use std::process::Command;

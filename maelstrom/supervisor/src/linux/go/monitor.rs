@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use syscalls::Sysno;
 
-use super::shortcuts::SHORT_SLEEP_NANOS;
+use super::fast_paths::SHORT_SLEEP_NANOS;
 use crate::platform::clock::Deadline;
 use crate::platform::guest::Guest;
 use crate::platform::thread::{Id, Thread};
@@ -35,13 +35,15 @@ impl Guest {
 
     /// Returns the deadline of a blocked thread, including any extension of the monitor's sleep.
     pub(in crate::platform) fn wait_deadline(&self, id: Id, thread: &Thread) -> Option<Deadline> {
-        let deadline = thread.wait()?.deadline?;
+        let deadline = thread.current_wait()?.deadline?;
         let monitor = self.poller.as_ref().and_then(|poller| poller.monitor.0);
         let is_extended = monitor == Some(id)
             && thread.registers.call() == Some(Sysno::nanosleep)
             && (self.threads.iter()).all(|(other, thread)| *other == id || is_parked(thread));
         if is_extended {
-            return Some(Deadline::At(self.clock.time_of(deadline) + MAX_EXTENSION));
+            return Some(Deadline::Virtual(
+                self.clock.time_of(deadline) + MAX_EXTENSION,
+            ));
         }
         Some(deadline)
     }

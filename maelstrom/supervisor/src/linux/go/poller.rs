@@ -139,7 +139,8 @@ impl Guest {
         let poller = self.poller.take();
         self.set_stdin_blocking(id, true)?;
         let tracee = self.thread(id).tracee;
-        let result = self.execute_call(id, Sysno::seccomp, &Filter::Standard.load(tracee)?)?;
+        let result =
+            self.execute_call(id, Sysno::seccomp, &Filter::Standard.copy_to_guest(tracee)?)?;
         if result != 0 {
             let error = io::Error::from_raw_os_error(-result as i32);
             return Err(system_error("add a seccomp filter")(error).into());

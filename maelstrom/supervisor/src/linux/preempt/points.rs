@@ -166,11 +166,11 @@ fn points_around_atomics(
     binary: &mut Binary,
     functions: impl Iterator<Item = Range<u64>>,
 ) -> Option<Vec<u64>> {
-    let (start, text) = binary.section(".text")?;
+    let (text_address, text) = binary.section(".text")?;
     let addresses_in_function = |function: Range<u64>| {
-        let [from, to] =
-            [function.start, function.end].map(|address| address.wrapping_sub(start) as usize);
-        let offsets = arch::points_around_atomics(text.get(from..to)?)?.into_iter();
+        let [start_offset, end_offset] = [function.start, function.end]
+            .map(|address| address.wrapping_sub(text_address) as usize);
+        let offsets = arch::points_around_atomics(text.get(start_offset..end_offset)?)?.into_iter();
         Some(offsets.map(move |offset| function.start + offset as u64))
     };
     Some(
