@@ -178,7 +178,7 @@ impl Cells {
     }
 
     /// Returns the cell for `value` without storing anything, or `None` if the arena has no such cell. Lists, symbols
-    /// and `nil` are not looked up, and normally give `None` too.
+    /// and `nil` are not supported.
     pub fn find(&self, value: &Value) -> Option<Cell> {
         let text = |tag, text: &str| Some(Cell::new(tag, (*self.text_ids.get(text)?).into()));
         match value {

@@ -122,7 +122,7 @@ impl Operation {
     }
 }
 
-/// The number of entries from which a history deduplicates equal values to save memory. In a shorter history, the cache
+/// Once a history has this many entries, it deduplicates equal values to save memory. In a shorter history, the cache
 /// that finds the duplicates would take more memory than the values.
 const DEDUPLICATION_THRESHOLD: usize = 1000;
 

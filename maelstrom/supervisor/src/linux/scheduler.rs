@@ -342,8 +342,8 @@ impl Guest {
 
     /// Decides whether the time slice ends before a write to a standard stream, and returns the outcome if so.
     ///
-    /// The limit [`MAX_OUTPUT_BYTES`] is only certain to be checked once the thread has filled a pipe. Any pipe fills
-    /// up long before that limit, so the decision does not depend on the pipe's capacity.
+    /// Most short writes bypass this check until the thread has filled a pipe. Any pipe fills up long before
+    /// [`MAX_OUTPUT_BYTES`] is reached, so the decision does not depend on the pipe's capacity.
     fn check_yield_before_write(
         &mut self,
         id: Id,

@@ -52,7 +52,7 @@ pub struct Thread {
     /// A read-write descriptor for the named pipe that the thread is opening. It is set once another thread opens the
     /// opposite end.
     pub fifo: Option<Descriptor>,
-    /// The latest pause that preemption has imposed on the thread, which may be over.
+    /// The latest pause that preemption has imposed on the thread. It stays set after the pause has ended.
     pub pause: Option<Pause>,
 }
 

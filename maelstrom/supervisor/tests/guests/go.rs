@@ -2,7 +2,7 @@
 //!
 //! The guest (the supervised program) is `programs/input.go`. It prints `tick` at startup, and then echoes its input in
 //! the way that its argument selects. The main optimization makes standard input non-blocking, so that the program
-//! waits in Go's network poller. It does not apply if a shell starts the program.
+//! waits in Go's network poller. That optimization does not apply if a shell starts the program.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

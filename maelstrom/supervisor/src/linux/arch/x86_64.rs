@@ -1,7 +1,7 @@
 //! Registers, system calls and machine code of x86-64.
 //!
-//! A *guest* is a supervised program. Each guest process maps *shared memory* from the supervisor, which holds the
-//! virtual clocks and the assembly code in this file.
+//! A *guest* is a supervised program. The supervisor maps a *shared memory* region into each guest process. That region
+//! holds the virtual clocks and the assembly code in this file.
 
 use std::io;
 

@@ -143,8 +143,8 @@ impl Guest {
         Ok(Outcome::returning(0))
     }
 
-    /// Handles `utimensat`. The guest's virtual date lies in the past, so it is never written to the real file system.
-    /// Tools that run later would consider the file stale.
+    /// Handles `utimensat`. The guest's virtual date is never written to the real file system. That date lies in the
+    /// past, so tools that run later would consider the file stale.
     pub(super) fn set_times(&mut self, id: Id) -> HandlerResult {
         const NOW: [u64; 2] = [0, libc::UTIME_NOW as u64];
         let mut call = self.translate_paths(id, Sysno::utimensat)?;

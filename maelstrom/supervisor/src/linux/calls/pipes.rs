@@ -59,7 +59,8 @@ impl Guest {
         path: &Path,
         inode: Inode,
     ) -> HandlerResult {
-        // The thread is retrying its call, because another thread has opened the other end (see below).
+        // If `fifo` is set, the thread is retrying its call because another thread has opened the other end (see
+        // below).
         if let Some(_both_ends) = self.thread(id).fifo.take() {
             return self
                 .execute_call(id, Sysno::openat, &call.arguments)

@@ -125,7 +125,7 @@ impl Guest {
                 info[SIGNAL_CODE_INDEX] < 0 && info[SIGNAL_CODE_INDEX] != libc::SI_TKILL
             });
         }
-        // Signal 0 only tests whether a process exists. Pretend that the parent of the guest's first process does.
+        // Signal 0 only tests whether a process exists. Pretend that the parent of the guest's first process exists.
         if (target, signal) == (EXTERNAL_PARENT_ID, 0) {
             return Ok(Outcome::returning(0));
         }

@@ -2,8 +2,8 @@
 //!
 //! The monitor preempts goroutines, and reassigns the work of threads that block in a system call. It runs in a loop
 //! with short sleeps. If it wakes up and finds the program idle, it waits on a futex, and the program's next system
-//! call has to wake it. To avoid this wake-up for each message, the supervisor extends the monitor's sleep for as long
-//! as all other threads wait for work. The monitor then does not reach the futex.
+//! call has to wake it. To avoid this wake-up for each message, the supervisor extends the monitor's sleep (up to a
+//! limit) while all other threads wait for work. The monitor then does not reach the futex.
 
 use std::time::Duration;
 

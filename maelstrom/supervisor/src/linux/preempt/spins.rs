@@ -1,5 +1,6 @@
 //! Detects that a thread is spinning on a lock held by a paused thread, and blocks the spinning thread. The supervisor
-//! pauses threads on purpose to expose races, and runs only one thread at a time, so such a spin would never end.
+//! pauses threads on purpose to expose races, and runs only one thread at a time, so the spin would otherwise never
+//! end.
 //!
 //! A spin loop makes no system calls, so the supervisor's watchdog thread has to interrupt it. The interrupt arrives at
 //! an arbitrary instruction, and must not make the run nondeterministic. The thread is therefore blocked only if its
