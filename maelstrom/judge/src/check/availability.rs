@@ -66,7 +66,8 @@ pub fn check(history: &History, required: Option<Availability>) -> AvailabilityA
 
 impl AvailabilityAnalysis {
     /// Returns the fraction of operations that ended `ok`, or 1 if there were no operations. The
-    /// fraction is compared in single precision, as in Maelstrom.
+    /// result is an `f32`, because Maelstrom compares the fraction with the requirement in single
+    /// precision.
     pub fn ok_fraction(&self) -> f32 {
         match self.invoke_count {
             0 => 1.0,
@@ -84,8 +85,9 @@ impl Analysis for AvailabilityAnalysis {
         })
     }
 
-    /// An unfinished run can violate only a requirement of total availability. Later operations can
-    /// raise the fraction, but they cannot undo a failure.
+    /// Returns whether total availability is required and an operation has failed. An unfinished
+    /// run cannot prove that any other requirement is violated, because later operations could
+    /// still raise the fraction.
     fn proves_anomaly(&self) -> bool {
         self.required == Some(Availability::Total) && self.failed_count > 0
     }
@@ -119,7 +121,8 @@ mod tests {
     use super::*;
     use crate::check::tests::{history, value};
 
-    /// Checks a history in which three of four operations end `ok`.
+    /// Checks a history in which three of four operations end `ok`. The operation of process 1
+    /// never completes.
     fn check_three_of_four_ok(required: Option<&str>) -> AvailabilityAnalysis {
         let history = history(
             "0 invoke read nil

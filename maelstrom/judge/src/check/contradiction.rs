@@ -10,13 +10,14 @@ use crate::edn::Value;
 pub enum Flaw {
     /// Data that had been acknowledged or observed is missing.
     Lost,
-    /// A value was seen after it had been replaced, or before it was set.
+    /// A read returned a value that was not current: the value had already been replaced, or had
+    /// not been set yet.
     Stale,
     /// A value that must be unique appears several times.
     Duplicated,
     /// The same values were observed in different orders.
     Disordered,
-    /// Several operations replaced the same value.
+    /// Several operations replaced the same old value, so they overwrote each other's updates.
     Overwritten,
     /// The dependencies between operations form a cycle.
     Cycle,
@@ -51,7 +52,7 @@ pub struct Contradiction {
 }
 
 impl Contradiction {
-    /// Creates a contradiction without a category, key or values.
+    /// Creates a contradiction in the category `Flaw::Other`, without a key or values.
     pub fn new(
         anomaly: impl Into<String>,
         text: impl Into<String>,

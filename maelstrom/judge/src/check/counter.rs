@@ -1,4 +1,4 @@
-//! Checks counters: every final read must equal the sum of all adds.
+//! Checks counters: every final read (a read at the end of the run) must equal the sum of all adds.
 //!
 //! An add that ended `ok` is *certain* to have taken effect, and a failed add had no effect. An add
 //! with an unknown outcome is *uncertain*. A final read must return the sum of the certain adds
@@ -10,12 +10,12 @@ use super::{Analysis, Contradiction, Finding, Flaw, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of disjoint ranges. If the acceptable values need more ranges, the verdict is
-/// unknown. Each uncertain add can double the number of ranges, but only if the deltas are so far
-/// apart that the ranges do not merge.
+/// The values that a final read may return are stored as disjoint ranges, and this is the maximum
+/// number of ranges. If more are needed, the verdict is unknown. Each uncertain add can double the
+/// number of ranges, but only if the deltas are so far apart that the ranges do not merge.
 const RANGES_MAX: usize = 1 << 18;
 
-/// The maximum number of wrong reads that an explanation lists.
+/// The maximum number of wrong reads, and of acceptable ranges, that an explanation lists.
 const MAX_EXPLAINED: usize = 8;
 
 /// The final reads of a run and their acceptable values.
@@ -26,8 +26,8 @@ pub struct CounterAnalysis {
     pub certain: i128,
     /// The number of adds that may or may not have happened.
     pub uncertain_count: usize,
-    /// The acceptable values as maximal closed ranges in ascending order, or `None` if there are
-    /// too many ranges.
+    /// The acceptable values as maximal closed ranges in ascending order, or `None` if there would
+    /// be more than `RANGES_MAX` ranges.
     pub acceptable: Option<Vec<(i128, i128)>>,
     /// Every final read that completed.
     pub final_reads: Vec<Operation>,
@@ -121,6 +121,7 @@ fn union(a: &[(i128, i128)], b: Vec<(i128, i128)>) -> Vec<(i128, i128)> {
     }
 }
 
+/// Returns whether `n` is in one of the ascending, closed `ranges`.
 fn contains(ranges: &[(i128, i128)], n: i128) -> bool {
     let end = ranges.partition_point(|(lo, _)| *lo <= n);
     end > 0 && n <= ranges[end - 1].1
@@ -165,8 +166,9 @@ impl Analysis for CounterAnalysis {
 
     fn contradictions(&self) -> Vec<Contradiction> {
         let contradictions = self.errors.iter().take(MAX_EXPLAINED).map(|op| {
-            let read = Contradiction::new("wrong-sum", describe_wrong_read(op), [op.index]);
-            read.about(Flaw::Balance, None, vec![op.value.clone()])
+            let contradiction =
+                Contradiction::new("wrong-sum", describe_wrong_read(op), [op.index]);
+            contradiction.about(Flaw::Balance, None, vec![op.value.clone()])
         });
         contradictions.collect()
     }
@@ -271,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn incomplete_add_is_uncertain() {
+    fn add_without_completion_is_uncertain() {
         let analysis = check(&history("0 invoke add 2\n1 invoke read nil\n1 ok read 2"));
         assert_eq!(analysis.acceptable, Some(vec![(0, 0), (2, 2)]));
     }

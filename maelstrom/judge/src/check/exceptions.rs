@@ -11,7 +11,7 @@ use crate::history::{History, Operation};
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ExceptionGroup {
-    /// The class, as Jepsen names it.
+    /// The name of the exception's class, as it would appear in Jepsen's results.
     pub class: String,
     /// The number of operations in the group.
     pub count: usize,

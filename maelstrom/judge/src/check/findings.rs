@@ -1,4 +1,5 @@
-//! Helpers that checkers use to build findings. A finding is an anomaly with its examples.
+//! Helpers that checkers use to build findings. A finding describes one kind of anomaly, with
+//! examples of it.
 
 use super::{Contradiction, Finding};
 use crate::edn::Value;
@@ -28,7 +29,8 @@ impl Example {
     }
 }
 
-/// The maximum number of counterexamples per anomaly that are kept in structured form, as a `Contradiction`.
+/// The maximum number of examples per anomaly that are also kept in structured form, as a
+/// `Contradiction`.
 const CONTRADICTIONS_MAX: usize = 20;
 
 /// The findings of a checker, most important first.
@@ -86,13 +88,14 @@ impl Findings {
         &self.findings
     }
 
-    /// Returns the first few counterexamples of each finding in structured form.
+    /// Returns the first few examples of each finding in structured form.
     pub fn contradictions(&self) -> &[Contradiction] {
         &self.contradictions
     }
 }
 
-/// Formats up to `max_lines` items as indented lines, followed by the number of omitted items.
+/// Formats the first `max_lines` of `lines`, each indented on a new line. If there are more, a last
+/// line gives the number omitted.
 #[doc(hidden)]
 pub fn indented(
     lines: impl ExactSizeIterator<Item = impl std::fmt::Display>,

@@ -1,17 +1,18 @@
 //! The checkers, which turn a finished history into a verdict.
 //!
 //! Each checker is a function from a [`History`] to its own analysis type. An analysis provides a
-//! [`Verdict`], a results map with Maelstrom's keys, and an explanation. A verdict other than
-//! `valid` comes with the smallest part of the history that justifies it.
+//! [`Verdict`], a results map (the checker's part of Maelstrom's `results.edn`), and an
+//! explanation. A verdict other than `valid` comes with the smallest part of the history that
+//! justifies it.
 
 pub mod availability;
 mod contradiction;
 pub mod counter;
 pub mod exceptions;
 pub mod findings;
+mod interner;
 pub mod linearizable;
 pub mod log;
-mod numbers;
 pub mod object;
 pub mod references;
 pub mod set_full;
@@ -33,8 +34,8 @@ pub use availability::Availability;
 pub use contradiction::{Contradiction, Flaw};
 pub use references::cite;
 
-/// The key in a results map for Eddy's own verdict. The key is present if the verdict is unknown
-/// only because Maelstrom's checker would crash on the history. The value is `true` if Eddy's
+/// A key in a results map. If the verdict is `unknown` only because Maelstrom's checker would crash
+/// on the history, Eddy stores its own verdict under this key. The value is `true` if Eddy's
 /// checker found the history valid.
 pub const VALID_IN_EDDY: &str = "valid-in-eddy?";
 
@@ -155,8 +156,8 @@ pub trait Analysis: Any + Debug {
         Vec::new()
     }
 
-    /// Returns the run's metrics. Result tables show them, and test suites can set targets for
-    /// them.
+    /// Returns the run's metrics (each is a `Figure`). Result tables show them, and test suites can
+    /// set targets for them.
     fn figures(&self) -> Vec<Figure> {
         Vec::new()
     }
@@ -220,13 +221,13 @@ impl Figure {
     }
 }
 
-/// A failure of a checker itself. It makes the run's verdict `unknown`, not `invalid`.
+/// A failure of a checker itself. The failed checker's verdict is `unknown`, not `invalid`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckerError {
     /// The reason for the failure.
     pub message: String,
-    /// Whether the error also overrides the verdicts of all other checkers, as a failed assertion
-    /// in Jepsen's analysis does.
+    /// Whether the run's verdict is `unknown` even if another checker found an anomaly. Such an
+    /// error aborts the whole analysis, as a failed assertion in Jepsen's analysis does.
     pub fatal: bool,
 }
 

@@ -15,7 +15,8 @@ pub fn cite(operation: &Operation) -> String {
     )
 }
 
-/// Formats a reference to an operation: `operation 17 at 3.214 s`.
+/// Formats a reference to an operation like [`cite`], but without the process:
+/// `operation 17 at 3.214 s`.
 pub fn place(operation: &Operation) -> String {
     format!(
         "operation {} at {:.3} s",
@@ -27,7 +28,7 @@ pub fn place(operation: &Operation) -> String {
 /// A token of a sentence. Concatenating the text of all parts reproduces the sentence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part<'t> {
-    /// Plain text.
+    /// Text that is never a reference, such as spaces and punctuation.
     Text(&'t str),
     /// The word `process` or `processes` before a list of process numbers.
     ProcessNoun(&'t str),
@@ -35,7 +36,7 @@ pub enum Part<'t> {
     Process(&'t str),
     /// The index of an operation.
     Operation(&'t str),
-    /// A word that may be the name of a node.
+    /// Any other word. The caller can check whether it is the name of a node.
     Word(&'t str),
     /// A time in seconds, without its unit.
     Time(&'t str),
@@ -71,7 +72,7 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
                 number_parts => parts.extend([Part::ProcessNoun(word)].iter().chain(number_parts)),
             },
             word if is_time(word, rest) => parts.push(Part::Time(word)),
-            // A trailing period is not part of a name.
+            // The word may be a node's name, so split off any trailing period.
             word => {
                 let name = word.trim_end_matches('.');
                 parts.push(Part::Word(name));
@@ -110,7 +111,7 @@ fn take_while<'t>(rest: &mut &'t str, predicate: impl Fn(char) -> bool) -> &'t s
     take_bytes(rest, rest.find(|c| !predicate(c)).unwrap_or(rest.len()))
 }
 
-/// Consumes a list of numbers such as ` 12, 14 and 15`.
+/// Consumes a list of numbers such as ` 12, 14 and 15`, and wraps each number with `make_part`.
 fn take_numbers<'t>(rest: &mut &'t str, make_part: fn(&'t str) -> Part<'t>) -> Vec<Part<'t>> {
     let (mut parts, mut separators) = (Vec::new(), &[" "][..]);
     let is_followed_by_integer =

@@ -11,11 +11,11 @@
 //!   element is *lost*.
 //!
 //! Those are the rules of Jepsen's `set-full` checker. A run ends with a final phase, in which
-//! every client reads once after the cluster has recovered. Jepsen's rules detect that a node is
-//! missing elements only if the node's final read happens to begin last. This checker therefore
-//! adds one rule: if an element was known when the final phase began, every final read must contain
-//! it. Otherwise, the element is lost. A history without final reads gets the same verdict as in
-//! Jepsen.
+//! every client reads once after the cluster has recovered. Because Jepsen's rules consider only
+//! the last reads, they detect that a node is missing elements only if that node's final read
+//! begins after all the others. This checker therefore adds one rule: if an element was known when
+//! the final phase began, every final read must contain it. Otherwise, the element is lost. A
+//! history without final reads gets the same verdict as in Jepsen.
 //!
 //! The broadcast and g-set workloads both use this checker. Its running time is linear in the
 //! number of elements and the total length of all reads, apart from sorting the elements.
@@ -43,22 +43,22 @@ const WORST_STALE_MAX: usize = 8;
 /// The outcome for one element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The last reads contain the element.
+    /// The last read contains the element, and the element is not lost.
     Stable,
-    /// The element was known, but the last reads or a read of the final phase missed it.
+    /// The element was known, but the last read or any read of the final phase missed it.
     Lost,
     /// The element is neither stable nor lost: no read was required to contain it, and the last
     /// read missed it.
     NeverRead,
 }
 
-/// An element that was already known when a read missed it.
+/// A stable element that a read missed although the element was already known.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct StaleElement {
     /// The element.
     pub element: Value,
-    /// The time until every read contained the element.
+    /// The time from when the element became known until the last read that missed it.
     pub stable_latency: Duration,
     /// The operation that made the element known: its add, or the first read that contained it.
     pub known: Operation,
@@ -66,7 +66,7 @@ pub struct StaleElement {
     pub last_absent: Operation,
 }
 
-/// A known element that the last reads or a read of the final phase missed.
+/// A known element that the last read or any read of the final phase missed.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct LostElement {
@@ -75,7 +75,7 @@ pub struct LostElement {
     /// The index of the completion that made the element known: its add, or the first read that
     /// contained it.
     pub known: usize,
-    /// The completion index of the last read that contained the element.
+    /// The completion index of the last read that contained the element, or `None` if no read did.
     pub last_present: Option<usize>,
     /// The completion index of the last read that missed the element.
     pub last_absent: usize,
@@ -91,7 +91,8 @@ pub struct SetAnalysis {
     pub stable_count: usize,
     /// The lost elements in ascending order. Any lost element makes the run invalid.
     pub lost: Vec<Value>,
-    /// The lost elements with their evidence, in the order in which they became known.
+    /// The same elements as in `lost`, each with the operations that prove the loss, in the order
+    /// in which they became known.
     pub lost_elements: Vec<LostElement>,
     /// The elements that are neither stable nor lost, in ascending order.
     pub never_read: Vec<Value>,
@@ -104,6 +105,7 @@ pub struct SetAnalysis {
     /// copies.
     pub repeated: Vec<(Value, usize)>,
     stable_latencies: Vec<Duration>,
+    /// The upper bounds on the stable latencies, in ascending order. See `stable_latency_bound`.
     stable_bounds: Vec<Duration>,
     lost_latencies: Vec<Duration>,
     contradictions: Vec<Contradiction>,
@@ -118,9 +120,9 @@ impl SetAnalysis {
     }
 
     /// Returns the `q`-quantile (0 to 1) of the upper bounds on the stable latencies. An element's
-    /// bound is measured to the completion of the first read after the last read that missed it.
-    /// The true convergence time lies between the stable latency and this bound, so a wide gap
-    /// means that reads were infrequent.
+    /// bound is the time from when it became known until the completion of the first read that
+    /// began after its last miss. The true convergence time lies between the stable latency and
+    /// this bound, so a wide gap means that reads were infrequent.
     pub fn stable_latency_bound(&self, q: f64) -> Option<Duration> {
         quantile(&self.stable_bounds, q)
     }
@@ -131,8 +133,8 @@ impl SetAnalysis {
     }
 }
 
-/// Checks a set history. `add_function` is the name of the function that adds an element, such as
-/// `broadcast`.
+/// Checks a set history. `add_function` is the name (the `f` field) of the operations that add an
+/// element, such as `broadcast`.
 pub fn check(history: &History, add_function: &str) -> SetAnalysis {
     check_with_nodes(history, add_function, &|_| None)
 }

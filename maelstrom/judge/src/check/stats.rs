@@ -1,8 +1,8 @@
 //! Counts operations by function and outcome.
 //!
 //! An operation's function is its `f` field, such as `read`. If no call of a function ended `ok`,
-//! that function was never tested. This makes the run invalid, regardless of the workload's
-//! verdict.
+//! that function was never tested. This makes the run invalid, even if the workload's own checker
+//! found no anomaly.
 
 use std::collections::BTreeMap;
 
@@ -42,6 +42,7 @@ impl Counts {
         }
     }
 
+    /// Returns `verdict` and the counts as entries of a results map.
     fn entries(&self, verdict: Verdict) -> Vec<(&'static str, Value)> {
         vec![
             ("valid?", verdict.to_edn()),
@@ -113,7 +114,8 @@ impl Analysis for StatsAnalysis {
 
     fn to_edn(&self) -> Value {
         let by_f = self.by_f.iter().map(|(f, counts)| {
-            // Exemptions apply only to the overall verdict, not to the per-function verdicts.
+            // A function without a success is always reported as invalid here. `NEVER_OK` and
+            // `accepts_any_success` affect only the overall verdict.
             let verdict = Verdict::from_valid(counts.ok > 0);
             (Value::keyword(f), Value::map(counts.entries(verdict)))
         });
@@ -137,7 +139,8 @@ impl Analysis for StatsAnalysis {
     }
 }
 
-/// Formats an operation's error without Jepsen's jargon.
+/// Formats an operation's error in plain words, without Jepsen's terms `net-timeout` and
+/// `indeterminate`.
 fn describe_error(error: &Value) -> String {
     match &*error.words() {
         "net-timeout" => "timed out waiting for a reply".to_owned(),

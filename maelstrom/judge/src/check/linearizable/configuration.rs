@@ -1,9 +1,14 @@
 //! The states of the linearizability search (configurations), and the moves between them.
 //!
 //! A configuration records which calls have been placed in the linearization, and the resulting
-//! register state. Calls are placed *just in time* (Lowe, "Testing for linearizability", 2017):
-//! only when the earliest outstanding return requires it. Three rules reduce the number of
-//! configurations without changing the verdict:
+//! *state*, which is the register's value. Answered calls are *required*: all of them must be
+//! placed. They are sorted by return time, and the *layer* is the index of the first one that has
+//! not been placed. *Unanswered* calls may or may not have taken effect, so placing (*spending*)
+//! them is optional. Equal unanswered calls form a *class*.
+//!
+//! Calls are placed *just in time* (Lowe, "Testing for linearizability", 2017): the search
+//! considers only the calls that were in progress when the layer's call returned. Three rules
+//! reduce the number of configurations without changing the verdict:
 //!
 //! - A read that matches the state is placed immediately, because it changes nothing and must be
 //!   placed eventually.
@@ -14,9 +19,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use super::class_counts::ClassCounts;
 use super::model::Symbol;
 use super::problem::{Problem, Step, insert_sorted, remove_sorted};
-use super::tally::ClassCounts;
 
 /// A limit on how often an unanswered call may take effect. All variants except `Once` relax the
 /// check, which makes it cheaper but lets it accept more histories. If a relaxed check rejects a
@@ -39,12 +44,12 @@ pub(super) struct Configuration {
     pub layer: u32,
     /// The current state of the register.
     pub state: Symbol,
-    /// The state-changing calls after index `layer` that have already been placed.
-    pub effects: Vec<u32>,
+    /// The state-changing calls (writes and compare-and-sets) after index `layer` that have already
+    /// been placed.
+    pub writes: Vec<u32>,
     /// The read-only calls after index `layer` that have already been placed.
     pub reads: Vec<u32>,
-    /// The number of unanswered calls of each class that have been placed. A class is a group of
-    /// equal unanswered calls.
+    /// The number of unanswered calls of each class that have been placed.
     pub spent: ClassCounts,
 }
 
@@ -55,19 +60,21 @@ pub(super) struct Move {
     pub steps: Vec<Step>,
 }
 
-/// The moves that use unanswered calls.
+/// The moves that start with a *path*, which is a sequence of unanswered calls.
 #[derive(Default)]
 pub(super) struct UnansweredPaths {
     /// The moves, most promising last.
     pub moves: Vec<Move>,
-    /// For each class, the limit that blocked a path. More moves could exist only if fewer calls of
-    /// the class than this limit had been spent.
+    /// For each class that ran out of calls on some path, the number of spent calls at which that
+    /// path becomes impossible. More moves could exist only if fewer calls of the class had been
+    /// spent.
     pub blocking_limits: ClassCounts,
     /// The cost of finding the moves, in units of the search budget.
     pub effort: usize,
 }
 
-/// This many path comparisons are charged to the budget as one configuration.
+/// The search budget is counted in configurations, and this many comparisons between paths count as
+/// one configuration.
 const COMPARISONS_PER_CONFIGURATION: usize = 16;
 
 /// A sequence of unanswered calls and the state that it reaches.
@@ -79,13 +86,14 @@ struct UnansweredPath {
 }
 
 impl Problem {
-    /// Returns the initial configuration, in which only the reads that match `state` are placed.
+    /// Returns the move to the initial configuration, in which only the reads that match `state`
+    /// are placed.
     pub fn root(&self, state: Symbol) -> Move {
-        let (effects, reads, spent) = Default::default();
+        let (writes, reads, spent) = Default::default();
         let root = Configuration {
             layer: 0,
             state,
-            effects,
+            writes,
             reads,
             spent,
         };
@@ -104,7 +112,7 @@ impl Problem {
                 }
             }
             if !remove_sorted(&mut config.reads, config.layer)
-                && !remove_sorted(&mut config.effects, config.layer)
+                && !remove_sorted(&mut config.writes, config.layer)
             {
                 // Forget the spent counts of classes that no remaining call can observe.
                 config
@@ -117,14 +125,15 @@ impl Problem {
         Move { to: config, steps }
     }
 
-    /// Places one required call that changes the state.
+    /// Places the unanswered calls of `path`, followed by `call`, a required call that changes the
+    /// state.
     fn place_call(&self, config: &Configuration, call: u32, path: UnansweredPath) -> Move {
         let state = self.op(call).written_value().unwrap_or(path.state);
         let mut to = Configuration {
             state,
             ..with_path_spent(config, &path)
         };
-        insert_sorted(&mut to.effects, call);
+        insert_sorted(&mut to.writes, call);
         let mut steps = path.steps;
         steps.push(Step::Required(call));
         self.place_reads(to, steps)
@@ -136,8 +145,7 @@ impl Problem {
         let mut candidates: Vec<u32> = Vec::new();
         for call in self.pending(config.layer, true) {
             let is_duplicate = |earlier: &u32| self.op(*earlier) == self.op(call);
-            if config.effects.binary_search(&call).is_err() && !candidates.iter().any(is_duplicate)
-            {
+            if config.writes.binary_search(&call).is_err() && !candidates.iter().any(is_duplicate) {
                 candidates.push(call);
             }
         }
@@ -203,10 +211,10 @@ impl Problem {
         Some(paths)
     }
 
-    /// Returns the possible sequences (paths) of calls from `classes`, starting with the empty
-    /// path. A path is skipped if a known path reaches the same state with a subset of its calls.
-    /// Records the cost in `effort`, and the limits that blocked further paths in
-    /// `blocking_limits`.
+    /// Returns the possible paths of calls from `classes`, a list of classes with their numbers of
+    /// available calls. The first path is the empty one. A path is skipped if a known path reaches
+    /// the same state with a subset of its calls. Also fills in `effort` and `blocking_limits`.
+    /// Returns `None` if the cost exceeds `max_effort`.
     fn explore_paths(
         &self,
         config: &Configuration,
@@ -232,7 +240,7 @@ impl Problem {
             for &(class, available) in classes {
                 let path = &reached_paths[next];
                 let op = self.optional[class as usize].op;
-                // A call without a precondition is useful only at the start of a path.
+                // A write is legal in any state, so it is useful only at the start of a path.
                 if next > 0 && op.required_value().is_none() {
                     continue;
                 }
@@ -268,8 +276,9 @@ impl Problem {
         Some(reached_paths)
     }
 
-    /// For a call of `class` that sets `state`, returns the class that the call is counted under
-    /// and the limit of that count. Returns `None` if the call is not counted.
+    /// Determines how `reuse_limit` applies to a call of `class` that sets `state`. Returns the
+    /// class whose count the call increases, and the maximum for that count. Returns `None` if the
+    /// call may be reused without limit.
     fn usage_counter(
         &self,
         class: u32,
@@ -282,8 +291,8 @@ impl Problem {
             ReuseLimit::Once => Some((class, available)),
             ReuseLimit::SharedFor(limited_state) if limited_state == state => {
                 let classes = self.classes_setting(state);
-                // Count under the class with the earliest invocation, which becomes available
-                // first.
+                // All classes that set the state share one count. Store that count under the class
+                // with the earliest invocation, which becomes available first.
                 let first_invocation = |class: &u32| self.optional[*class as usize].members[0];
                 let counts = classes.iter().map(|&class| self.available(class, layer));
                 Some((
@@ -295,9 +304,9 @@ impl Problem {
         }
     }
 
-    /// Returns the classes of unanswered calls that can help to reach one of the `target_states`
-    /// states, each with its number of available calls. A class is excluded if its operation equals
-    /// that of a call in `candidates`, because the candidate is placed first.
+    /// Returns the classes of unanswered calls that can help to reach one of `target_states`, each
+    /// with its number of available calls. A class is excluded if its operation equals that of a
+    /// call in `candidates`, because the candidate is placed first.
     fn useful_classes(
         &self,
         config: &Configuration,
@@ -331,7 +340,7 @@ impl Problem {
 
     /// Sorts the moves so that the most promising one is last. The best move reaches the highest
     /// layer. Ties go to the move that spends the fewest unanswered calls, and then the fewest
-    /// writes. Writes are worth saving because they apply in any state.
+    /// unanswered writes. Writes are worth saving because they apply in any state.
     fn sort_most_promising_last(&self, moves: &mut [Move]) {
         let is_write = |class: u32| self.optional[class as usize].op.required_value().is_none();
         moves.sort_by_key(|Move { to, steps }| {

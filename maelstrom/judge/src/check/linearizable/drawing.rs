@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::register::KeyHistory;
 use super::window::Window;
 
-/// Draws the operations of a window as bars. Only the order of events matters, so the bars are not
-/// to scale. The actual times appear next to the bars.
+/// Draws the operations of `window`, an excerpt of the key's history, as bars. The call `stuck`,
+/// which cannot be linearized, is marked as impossible. Only the order of events matters, so the
+/// bars are not to scale. The actual times appear next to the bars.
 pub(super) fn draw_timeline(key: &KeyHistory<'_>, window: &Window, stuck: usize) -> String {
     let calls = || window.calls.iter().map(|&call| &key.calls[call]);
     let endpoints = calls().flat_map(|call| [Some(call.invoked), call.returned]);
@@ -15,7 +16,7 @@ pub(super) fn draw_timeline(key: &KeyHistory<'_>, window: &Window, stuck: usize)
     times.sort();
     let column = |time: usize| 2 * times.partition_point(|&m| m < time);
     let width = 2 * times.len();
-    let names: Vec<String> = calls().map(|call| key.describe(call.op)).collect();
+    let names: Vec<String> = calls().map(|call| key.describe_op(call.op)).collect();
     let name_width = names.iter().map(|name| name.chars().count()).max();
     let name_width = name_width.unwrap_or(0);
     let mut text = String::new();

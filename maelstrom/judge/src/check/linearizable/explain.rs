@@ -2,15 +2,19 @@
 //!
 //! An explanation shows the shortest *window*, or time span of the history, whose operations cannot
 //! be ordered. If every value was written only once, the explanation shows the operations on the
-//! conflicting values instead. The *stuck* call is the first call that cannot be linearized.
+//! conflicting values instead.
+//!
+//! The *stuck* call is the first call that cannot be linearized. A *setter* of a value is a write
+//! or a compare-and-set that stores the value. A window's *indeterminate* calls may or may not have
+//! taken effect inside the window.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::drawing::{draw_timeline, format_millis};
 use super::model::{RegisterOp, Symbol};
-use super::once_written::{Precedes, Reason, Violation};
 use super::overwritten::Overwritten;
 use super::register::KeyHistory;
+use super::unique_writes::{Precedes, Reason, Violation};
 use super::window::{self, Window};
 use crate::edn::Value;
 
@@ -35,7 +39,10 @@ pub(super) struct Explanation {
 }
 
 /// Explains a violation on a register whose written values are all distinct.
-pub(super) fn explain_violation(key: &KeyHistory<'_>, violation: Violation) -> Explanation {
+pub(super) fn explain_unique_writes_violation(
+    key: &KeyHistory<'_>,
+    violation: Violation,
+) -> Explanation {
     let stuck = violation.call;
     let returned = key.calls[stuck].returned;
     let earlier = key.calls.iter().filter(|call| call.returned.is_some());
@@ -153,7 +160,7 @@ fn calls_to_draw(violation: &Violation) -> (Vec<usize>, usize) {
 
 /// Describes the reason for a conflict.
 fn describe_conflict(key: &KeyHistory<'_>, reason: &Reason) -> String {
-    let describe = |call: usize| key.describe(key.calls[call].op);
+    let describe = |call: usize| key.describe_op(key.calls[call].op);
     match *reason {
         Reason::NeverSet(call) => {
             let (value, returned) = (
@@ -306,7 +313,8 @@ fn format_alternatives(key: &KeyHistory<'_>, states: &BTreeSet<Symbol>) -> Strin
     }
 }
 
-/// Describes where the value that `stuck` observed could have come from.
+/// Describes where the value that `stuck` observed could have come from. Returns `None` if there is
+/// nothing useful to say.
 fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) -> Option<String> {
     let call = &key.calls[stuck];
     let value = call.op.required_value()?;
@@ -333,7 +341,7 @@ fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) 
             "It is set only later: at {}, process {} sets it to {value} with {}.",
             format_millis(invocation.time),
             invocation.process,
-            key.describe(first.op),
+            key.describe_op(first.op),
         ));
     }
     let completed_setters = setters.filter_map(|n| Some((key.calls[n].returned?, n)));
@@ -344,8 +352,9 @@ fn describe_origin(key: &KeyHistory<'_>, stuck: usize, window: Option<&Window>) 
 }
 
 /// Returns a fallback window, which is shown if no window proves the violation by itself. It
-/// contains the last operations that changed the register, the stuck call, and the operations
-/// concurrent with that call.
+/// contains the stuck call and the last few calls that returned earlier. Of those, only setters and
+/// calls concurrent with the stuck call are included. Setters that were still in progress are
+/// indeterminate.
 fn context_window(key: &KeyHistory<'_>, stuck: usize) -> Window {
     let returned = key.calls[stuck].returned;
     let invoked = key.calls[stuck].invoked;
@@ -388,7 +397,7 @@ fn list_indeterminate(key: &KeyHistory<'_>, window: &Window) -> String {
     let mut text = String::new();
     let is_listed_individually = window.indeterminate.len() <= MAX_LISTED;
     for (op, calls) in calls_by_op {
-        let name = key.describe(op);
+        let name = key.describe_op(op);
         if is_listed_individually {
             for call in calls {
                 text += &format!(

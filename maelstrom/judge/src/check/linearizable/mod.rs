@@ -7,23 +7,23 @@
 //!
 //! [`check`] splits a history by key (module `register`) and searches for a legal order for each
 //! key (module `search`). No search is needed if every value was written only once (module
-//! `once_written`), or if an operation observed an overwritten value (module `overwritten`). If a
+//! `unique_writes`), or if an operation observed an overwritten value (module `overwritten`). If a
 //! key has no legal order, module `window` finds the shortest sequence of operations that cannot be
 //! ordered, and module `explain` describes the violation.
 
+mod class_counts;
 mod configuration;
+mod dominance;
 mod drawing;
 mod explain;
-mod memory;
 mod model;
-mod once_written;
 mod overwritten;
 mod problem;
 mod register;
 mod report;
 mod search;
 mod sweep;
-mod tally;
+mod unique_writes;
 mod window;
 
 #[cfg(test)]
@@ -32,11 +32,11 @@ mod tests;
 use std::collections::BTreeMap;
 
 use self::configuration::ReuseLimit;
-use self::once_written::UniqueWrites;
 use self::problem::Problem;
 use self::register::KeyHistory;
 use self::search::{Frontier, Outcome, search};
 use self::sweep::sweep;
+use self::unique_writes::UniqueWrites;
 use crate::check::{Analysis, Contradiction, Finding, OnKey, Verdict, cite};
 use crate::edn::Value;
 use crate::history::{History, Operation};
@@ -45,17 +45,19 @@ pub(crate) use self::model::{RegisterOp, Symbol};
 pub(crate) use self::problem::Call;
 pub(crate) use self::register::NIL;
 
-/// The maximum number of configurations (search states) that the final search may examine or
-/// compare for one key. If the search exceeds this budget, the key's verdict is `unknown`. All
-/// earlier attempts together use at most the same number. An ordinary history needs a few
-/// configurations per operation. A key with hundreds of unanswered operations, nearly all of which
-/// must have taken effect, can exhaust the budget. Doing so takes several seconds and about 100 MB.
+/// The search budget for one key: the maximum number of configurations (search states) to examine
+/// or compare. Several cheaper searches run first and share one such budget. The final search then
+/// gets a budget of its own, and if it exceeds that budget, the key's verdict is `unknown`.
+///
+/// An ordinary history needs a few configurations per operation. A key with hundreds of unanswered
+/// operations, nearly all of which must have taken effect, can exhaust the budget. Doing so takes
+/// several seconds and about 100 MB.
 const BUDGET: usize = 10_000_000;
 
-/// The search budget for a key whose written values are all distinct. If the search exceeds this
-/// budget, the order is derived from the reads instead. This budget is enough for a few hundred
-/// operations. The search is tried first because it gives better explanations: they show operations
-/// that cannot be ordered regardless of the earlier history.
+/// The search budget for a key whose written values are all distinct. It is enough for a few
+/// hundred operations. If the search exceeds it, `UniqueWrites` decides the key without a search.
+/// Although `UniqueWrites` is faster, the search is tried first because it gives better
+/// explanations: they show operations that cannot be ordered regardless of the earlier history.
 const UNIQUE_WRITES_BUDGET: usize = 2_000;
 
 /// The result of the linearizability check for a key-value store with `read`, `write` and `cas`.
@@ -128,11 +130,11 @@ fn check_with_budget(history: &History, budget: usize, options: &Options<'_>) ->
     }
 }
 
-/// Returns `true` if a quick check proves that the calls on a register are linearizable. `values`
-/// is the number of distinct values. If the result is `false`, call [`check_keyed_history`] for the verdict
-/// and its explanation.
-pub(crate) fn is_provably_linearizable(calls: &[Call], values: usize) -> bool {
-    match UniqueWrites::new(calls, values) {
+/// Returns `true` if a quick check proves that the calls on a register are linearizable.
+/// `value_count` is the number of distinct values. A result of `false` proves nothing. In that
+/// case, call [`check_keyed_history`] for the verdict and its explanation.
+pub(crate) fn is_provably_linearizable(calls: &[Call], value_count: usize) -> bool {
+    match UniqueWrites::new(calls, value_count) {
         Some(unique_writes) => unique_writes.linearize().is_ok(),
         None => {
             let problem = Problem::new(calls);
@@ -148,14 +150,17 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     if let Some(operation) = key.unsupported {
         return report::not_a_register(key, operation);
     }
-    let decide_from_reads = |unique_writes: &UniqueWrites<'_>| match unique_writes.linearize() {
+    let decide_without_search = |unique_writes: &UniqueWrites<'_>| match unique_writes.linearize() {
         Ok(order) => report::linearizable(key, Some(&order)),
-        Err(violation) => report::not_linearizable(key, explain::explain_violation(key, violation)),
+        Err(violation) => report::not_linearizable(
+            key,
+            explain::explain_unique_writes_violation(key, violation),
+        ),
     };
     let unique_writes = UniqueWrites::new(&key.calls, key.symbols.values.len());
     let first_budget = match &unique_writes {
         Some(unique_writes) if key.calls.len() > UNIQUE_WRITES_BUDGET => {
-            return decide_from_reads(unique_writes);
+            return decide_without_search(unique_writes);
         }
         Some(_) => UNIQUE_WRITES_BUDGET.min(budget),
         None => budget / 50,
@@ -164,7 +169,7 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
     let mut outcome = search(&problem, [NIL], first_budget);
     if outcome == Outcome::Undecided {
         if let Some(unique_writes) = &unique_writes {
-            return decide_from_reads(unique_writes);
+            return decide_without_search(unique_writes);
         }
         if let Some(overwritten) = overwritten::find(&key.calls) {
             return report::not_linearizable(key, explain::explain_overwritten(key, overwritten));
@@ -188,16 +193,16 @@ fn check_key(key: &KeyHistory<'_>, budget: usize) -> KeyAnalysis {
 }
 
 /// Checks a history for which the initial, low-budget search was inconclusive. A *sweep* is a
-/// breadth-first search. Tries the following methods, cheapest first, each with a share of the
-/// budget:
+/// breadth-first search. Tries the following methods, cheapest first. The sweeps each get a share
+/// of the budget.
 ///
 /// 1. A sweep that lets unanswered operations take effect any number of times. Most
 ///    non-linearizable histories fail even this relaxed check.
 /// 2. A sweep that lets each unanswered operation take effect at most once. This sweep either
 ///    finishes quickly or has too many choices to finish at all.
-/// 3. One sweep per state, which limits only the operations that set that state. This sweep detects
-///    a history that needs more writes of a value than it contains.
-/// 4. A long search that memoizes its dead ends.
+/// 3. One sweep per register value, in which only the unanswered operations that set that value are
+///    limited. This sweep detects a history that needs more writes of a value than it contains.
+/// 4. A depth-first search with the whole budget, which memoizes its dead ends.
 fn decide_with_full_budget(problem: &Problem, budget: usize) -> Outcome {
     let states = problem.optional_states();
     let per_state_budget = budget / 4 / states.len().max(1);
@@ -264,8 +269,8 @@ impl Analysis for LinKvAnalysis {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let keys = self.contradictions().into_iter();
-        keys.map(Finding::from).collect()
+        let contradictions = self.contradictions().into_iter();
+        contradictions.map(Finding::from).collect()
     }
 
     fn contradictions(&self) -> Vec<Contradiction> {

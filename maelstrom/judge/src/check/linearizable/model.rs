@@ -1,6 +1,6 @@
 //! The sequential specification of a compare-and-set register.
 
-/// An interned register value.
+/// A register value, interned as a small integer.
 pub type Symbol = u32;
 
 /// An operation on a register together with its result. Equal operations are interchangeable.
@@ -16,8 +16,8 @@ pub enum RegisterOp {
 
 impl RegisterOp {
     /// Returns the value that the register must hold before the operation, or `None` if any value
-    /// is acceptable. If an operation is illegal in the current state, the search uses this value
-    /// to find the unanswered operations that could make it legal.
+    /// is acceptable. If the register holds another value, the linearizability search looks for an
+    /// operation with an unknown outcome that could have written the required value.
     pub fn required_value(self) -> Option<Symbol> {
         match self {
             RegisterOp::Read(value) | RegisterOp::Cas(value, _) => Some(value),

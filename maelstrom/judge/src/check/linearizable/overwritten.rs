@@ -1,9 +1,9 @@
 //! A fast check for stale reads: calls that observed a value that had already been overwritten.
 //!
-//! Suppose that a call observed value *v*. The call cannot be linearized if every write of *v* was
-//! followed by a write of another value, and that later write completed before the call began. A
-//! *setter* is a write or a successful compare-and-set. The check costs one sort, regardless of
-//! concurrency.
+//! A *setter* of a value is a write or a successful compare-and-set that stores the value. Suppose
+//! that a call observed value *v*. The call cannot be linearized if every setter of *v* was
+//! followed by a setter of another value, and that later setter completed before the call began.
+//! The check costs one sort, regardless of concurrency.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,8 @@ use super::register::NIL;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Overwritten {
     pub call: usize,
-    /// The setter of the value with the latest return time, or `None` for the initial value.
+    /// Of the setters of the observed value, the one that returned last. This is `None` if the call
+    /// observed the register's initial value and no call had set that value.
     pub setter: Option<usize>,
     /// A call that set another value after `setter`, and returned before `call` began.
     pub overwriter: usize,
@@ -37,7 +38,7 @@ pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     readers.sort_unstable_by_key(|(index, _)| calls[*index].invoked);
     writes.sort_unstable();
     let mut writes = writes.into_iter().peekable();
-    let mut latest = LatestWrites::default();
+    let mut latest = LatestSetters::default();
     for (index, value) in readers {
         let invoked = calls[index].invoked;
         while let Some((_, setter, value)) = writes.next_if(|(returned, ..)| *returned < invoked) {
@@ -62,8 +63,9 @@ pub(super) fn find(calls: &[Call]) -> Option<Overwritten> {
     None
 }
 
-/// An index of the calls that set each value, in invocation order. Each entry holds an invocation
-/// time and the setter with the latest return among the calls invoked so far.
+/// For each value, one entry per setter in invocation order. An entry holds that setter's
+/// invocation time. It also holds the setter with the latest return among all setters invoked up to
+/// then.
 struct Setters(BTreeMap<Symbol, Vec<(usize, Setter)>>);
 
 #[derive(Clone, Copy)]
@@ -71,6 +73,7 @@ struct Setter {
     /// The return time. It is `None` for the initial value, and `usize::MAX` for a call that never
     /// returned.
     returned: Option<usize>,
+    /// The index of the call, or `None` for the initial value.
     call: Option<usize>,
 }
 
@@ -109,11 +112,12 @@ impl Setters {
     }
 }
 
-/// The most recently invoked setter, and the most recently invoked setter of a different value.
+/// Two of the setters added so far: the most recently invoked setter, and the most recently invoked
+/// setter of a different value. Each entry is an invocation time, a call index and a value.
 #[derive(Default)]
-struct LatestWrites([Option<(usize, usize, Symbol)>; 2]);
+struct LatestSetters([Option<(usize, usize, Symbol)>; 2]);
 
-impl LatestWrites {
+impl LatestSetters {
     fn add(&mut self, invoked: usize, call: usize, value: Symbol) {
         let new = Some((invoked, call, value));
         let [first, second] = self.0;

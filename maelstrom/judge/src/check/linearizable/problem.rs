@@ -1,4 +1,5 @@
-//! Sorts and indexes the calls on one register for the linearizability search.
+//! Sorts and indexes the calls on one register for the linearizability search. A *state* is a value
+//! of the register.
 //!
 //! Answered calls are *required*, and are sorted by return time. The search is in *layer k* if it
 //! has *placed* the first *k* of these calls in the linearization, but not call *k* (counting from
@@ -38,8 +39,8 @@ pub(super) struct OptionalClass {
     pub op: RegisterOp,
     /// The invocation time and the input index of each call, in invocation order.
     pub members: Vec<(usize, usize)>,
-    /// The class of writes that set the same value, if there is one. Such a write can replace a
-    /// call of this class in any state.
+    /// For a class of compare-and-sets, the class of writes that set the same value, if there is
+    /// one. Such a write is legal in any state, so it can be used instead of the compare-and-set.
     pub substitute_write: Option<u32>,
     /// The time after which no call can observe the effect of these calls.
     pub observable_until: usize,
@@ -48,9 +49,9 @@ pub(super) struct OptionalClass {
 /// One call in a linearization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// A required call.
+    /// A required call, as an index into `Problem::required`.
     Required(u32),
-    /// The next unused call of a class of unanswered calls.
+    /// The next unused call of a class, which is given as an index into `Problem::optional`.
     Optional(u32),
 }
 
@@ -123,14 +124,15 @@ impl Problem {
         }
     }
 
-    /// Returns the number of layers. A search that reaches this layer has placed every required
-    /// call.
+    /// Returns the number of layers. A search whose layer equals this number has placed every
+    /// required call.
     pub fn layer_count(&self) -> u32 {
         self.required.len() as u32
     }
 
-    /// Returns the required calls that are pending at a layer, in ascending order. `changes_state`
-    /// selects either the calls that change the state or the calls that do not.
+    /// Returns the required calls that were in progress when call number `layer` returned, in
+    /// ascending order. `changes_state` selects either the calls that change the state or the calls
+    /// that do not.
     pub fn pending(&self, layer: u32, changes_state: bool) -> impl Iterator<Item = u32> {
         let layer = layer as usize;
         let start = layer
@@ -187,15 +189,16 @@ impl Problem {
     }
 }
 
-/// Groups the observable unanswered calls into classes. A call is observable if a later call needs
-/// the state that it sets. The later call must be answered or must itself be observable.
+/// Groups the observable unanswered calls into classes. A call A is observable if some call B needs
+/// the state that A sets, and B could take effect after A. B must be answered or must itself be
+/// observable.
 fn observable_classes(
     required: &[RequiredCall],
     unanswered: Vec<(RegisterOp, usize, usize)>,
 ) -> Vec<OptionalClass> {
     let mut last_needed_at = BTreeMap::new();
     for call in required {
-        // The calls are sorted by return time, so the latest return wins.
+        // The calls are sorted by return time, so the map ends up with each state's latest return.
         if let Some(state) = call.op.required_value() {
             last_needed_at.insert(state, call.returned);
         }

@@ -4,11 +4,12 @@ use super::Options;
 use super::drawing::format_millis;
 use super::model::{RegisterOp, Symbol};
 use super::problem::Call;
-use crate::check::numbers::Interner;
+use crate::check::interner::Interner;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The symbol of the register's initial value.
+/// The symbol (the interned number) of the register's initial value. That value is `nil` unless
+/// `Options::initial` sets another.
 pub(crate) const NIL: Symbol = 0;
 
 /// The history of one key.
@@ -80,8 +81,9 @@ impl<'a> KeyHistory<'a> {
 
     fn add(&mut self, invocation: &'a Operation, completion: Option<&'a Operation>) {
         self.operations.push((invocation, completion));
-        // Failed operations had no effect. Unanswered reads do not constrain the register, and
-        // neither do reads of `nil`, unless `nil_is_a_value` is set.
+        // Three kinds of operations do not become calls, because they do not constrain the
+        // register: failed operations, reads without a response, and reads of `nil` (only if
+        // `nil_is_a_value` is false).
         let response = match completion.map(|op| op.kind) {
             Some(Kind::Fail) => return,
             Some(Kind::Ok) => completion,
@@ -119,7 +121,7 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Returns the failed operations as if they were calls that took effect. Skips an operation if
-    /// its value does not appear in `calls`.
+    /// one of its values has no symbol, which means that no entry of `self.calls` uses the value.
     pub fn failed_calls(&self) -> impl DoubleEndedIterator<Item = Call> {
         let symbol = |value: &Value| Some(self.symbols.get(value)? as Symbol);
         self.operations
@@ -152,7 +154,7 @@ impl<'a> KeyHistory<'a> {
     }
 
     /// Formats an operation, such as `cas 1 to 2`.
-    pub fn describe(&self, op: RegisterOp) -> String {
+    pub fn describe_op(&self, op: RegisterOp) -> String {
         match op {
             RegisterOp::Read(v) => format!("read {}", self.value(v)),
             RegisterOp::Write(v) => format!("write {}", self.value(v)),
@@ -166,7 +168,8 @@ impl<'a> KeyHistory<'a> {
         let invocation = operation(call.invoked).expect("a call's times are history indices");
         let (process, invoked_at) = (invocation.process, invocation.time);
         match call.returned.and_then(operation) {
-            // Print an index if the history has no timestamps, or only small logical ones.
+            // If the whole history lasts less than 10 µs, its timestamps are missing or are logical
+            // counters. Print the operation's index instead.
             Some(completion)
                 if self
                     .history
@@ -188,11 +191,11 @@ impl<'a> KeyHistory<'a> {
         }
     }
 
-    /// Formats a call with its process and time interval.
+    /// Formats a call's operation, followed by its process and time interval.
     pub fn describe_call(&self, call: &Call) -> String {
         format!(
             "{} ({})",
-            self.describe(call.op),
+            self.describe_op(call.op),
             self.format_process_and_time(call)
         )
     }

@@ -1,5 +1,8 @@
 //! Builds the results map of one key, with the same field names as Knossos, Jepsen's
 //! linearizability checker.
+//!
+//! In Knossos, a *configuration* is a state of the register together with the operations that are
+//! still pending. A *path* is a sequence of operations that ends in an illegal one.
 
 use super::KeyAnalysis;
 use super::explain::Explanation;
@@ -28,7 +31,7 @@ pub(super) fn linearizable(key: &KeyHistory<'_>, order: Option<&[usize]>) -> Key
 }
 
 /// Returns the configuration at the end of a linearization: the state, the last answered operation,
-/// and the unanswered operations that were not needed.
+/// and the unanswered operations that the linearization leaves out.
 fn final_configuration(key: &KeyHistory<'_>, order: &[usize]) -> Value {
     let state = order.iter().fold(NIL, |state, &call| {
         let next = key.calls[call].op.step(state);
@@ -85,7 +88,7 @@ pub(super) fn not_linearizable(key: &KeyHistory<'_>, explanation: Explanation) -
     let step = |op: Value, model: Value| Value::map([("op", op), ("model", model)]);
     let paths = examples().map(|&state| {
         let current_value = key.value(state);
-        let description = key.describe(call.op);
+        let description = key.describe_op(call.op);
         let message = format!("can't {description} when the register is {current_value}");
         let previous_step = previous
             .clone()

@@ -3,20 +3,23 @@
 //! This is the algorithm of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
 //! Lowe's memoization of dead ends ("Testing for linearizability", 2017).
 //!
-//! An unanswered call is *spent* once the search has placed it in the linearization. Every
-//! combination of spent calls could be a separate dead end, so this implementation stores each dead
-//! end with its *cause*: the minimum number of spent calls, per class of equal calls, that makes
-//! the configuration fail. If the same configuration is reached with additional calls spent, it is
-//! pruned without a search. If the cause is empty, the configuration is a dead end regardless of
-//! the spent calls.
+//! The search *places* one call after another in the linearization. A *configuration* is a state of
+//! the search: the calls placed so far and the register's resulting value. An *unanswered* call may
+//! or may not have taken effect, and it is *spent* once the search has placed it.
+//!
+//! Spending more calls leaves the search fewer options. Every combination of spent calls could be a
+//! separate dead end, so this implementation stores each dead end with its *cause*: the minimum
+//! number of spent calls, per class of equal calls, that makes the configuration fail. If the
+//! search reaches the same configuration with at least those calls spent, it backtracks at once. If
+//! the cause is empty, the configuration is a dead end regardless of the spent calls.
 
 use std::collections::BTreeSet;
 
+use super::class_counts::ClassCounts;
 use super::configuration::{Configuration, Move, ReuseLimit};
-use super::memory::DominanceCache;
+use super::dominance::DominanceCache;
 use super::model::Symbol;
 use super::problem::{Problem, Step};
-use super::tally::ClassCounts;
 
 /// How a search ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,9 +36,9 @@ pub(super) enum Outcome {
 /// `layer` can be linearized, but the call at that index cannot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Frontier {
-    /// The layer of the call that cannot be placed.
+    /// The index, in return order, of the answered call that cannot be placed.
     pub layer: u32,
-    /// The possible states just before that call.
+    /// The register's possible values just before that call.
     pub states: BTreeSet<Symbol>,
 }
 
@@ -54,8 +57,8 @@ impl Frontier {
     }
 }
 
-/// Decides whether the required calls can be linearized, starting from any state in `initial_states`.
-/// Examines or compares at most about `budget` configurations.
+/// Decides whether the problem's calls can be linearized from at least one of the register values
+/// in `initial_states`. Examines or compares at most about `budget` configurations.
 pub(super) fn search(
     problem: &Problem,
     initial_states: impl IntoIterator<Item = Symbol>,
@@ -75,7 +78,8 @@ pub(super) fn search(
     };
     while search.remaining_budget() > 0 {
         let Some(next) = search.next_move() else {
-            // The search space is exhausted, unless the budget ran out first.
+            // There is no next move, either because the budget ran out or because every move has
+            // failed.
             return match search.remaining_budget() {
                 0 => Outcome::Undecided,
                 _ => Outcome::NotLinearizable(search.frontier),
@@ -96,7 +100,7 @@ struct Search<'a> {
     problem: &'a Problem,
     /// The stack of configurations from a root to the current configuration.
     path: Vec<Frame>,
-    /// The initial moves that have not been tried yet.
+    /// The starting points that have not been tried yet, one per initial state.
     roots: Vec<Move>,
     /// The dead ends. Each entry holds its cause instead of all its spent calls.
     dead_ends: DominanceCache,
@@ -121,8 +125,8 @@ struct Frame {
 impl Search<'_> {
     /// Returns the remaining budget.
     fn remaining_budget(&self) -> usize {
-        let spent = self.effort + self.dead_ends.comparisons();
-        self.budget.saturating_sub(spent)
+        let total_effort = self.effort + self.dead_ends.comparisons();
+        self.budget.saturating_sub(total_effort)
     }
 
     /// Returns the next move to try, and backtracks as far as necessary. Returns `None` if no move
@@ -157,7 +161,7 @@ impl Search<'_> {
     }
 
     /// Pushes a configuration onto the stack, unless it is a known dead end. The configuration
-    /// cannot already be on the stack, because every move places a required call.
+    /// cannot already be on the stack, because every move places an answered call.
     fn push_frame(&mut self, last_move: Move) {
         if let Some(cause) = self.dead_ends.find_dominating(self.problem, &last_move.to) {
             self.propagate_cause(&cause, &last_move.steps);
@@ -183,9 +187,9 @@ impl Search<'_> {
         }
     }
 
-    /// Records that a move from the current configuration fails if the calls in `cause` are spent
-    /// once the move has been made. The current configuration inherits that cause, minus the calls
-    /// that the move itself spends.
+    /// Updates the current frame's cause after a move has failed. `steps` are the calls that the
+    /// move placed, and `cause` is the cause of the dead end that the move led to. The frame
+    /// inherits that cause, minus the calls that the move itself spent.
     fn propagate_cause(&mut self, cause: &ClassCounts, steps: &[Step]) {
         if let Some(frame) = self.path.last_mut() {
             for (class, count) in cause.iter() {

@@ -1,16 +1,19 @@
 //! A breadth-first search that is good at proving that no linearization exists.
 //!
-//! This search, the *sweep*, visits every reachable configuration, layer by layer. See module
-//! `problem` for the meaning of *layer*. This is Lowe's just-in-time graph search ("Testing for
-//! linearizability", 2017). The depth-first search must explore a dead end before it can prune
-//! similar configurations. The sweep holds all configurations of a layer at once, so it can discard
-//! a configuration without expanding it if that configuration used more unanswered calls than
-//! necessary. A layer is dropped once it has been expanded.
+//! This search, the *sweep*, is Lowe's just-in-time graph search ("Testing for linearizability",
+//! 2017). It visits every reachable configuration (search state), layer by layer. Layer *k* holds
+//! the configurations that have linearized the first *k* answered calls in return order, but not
+//! the next one. A layer is dropped once it has been expanded.
+//!
+//! The sweep has one advantage over the depth-first search, which must explore a dead end before it
+//! can prune similar configurations. The sweep holds all configurations of a layer at once. It can
+//! therefore discard a configuration unexplored if another one *dominates* it: the other one got as
+//! far with fewer unanswered calls (calls that may or may not have taken effect).
 
 use std::collections::BTreeMap;
 
 use super::configuration::{Configuration, Move, ReuseLimit};
-use super::memory::DominanceCache;
+use super::dominance::DominanceCache;
 use super::problem::Problem;
 use super::register::NIL;
 use super::search::{Frontier, Outcome};
@@ -37,6 +40,7 @@ pub(super) fn sweep(problem: &Problem, reuse_limit: ReuseLimit, budget: usize) -
             effort += layer.remove().seen.comparisons();
             continue;
         };
+        // Skip the configuration if a dominating one has replaced it since it was added.
         if layer.get().seen.contains_exactly(&config) {
             frontier.record_visit(&config);
             moves = problem.moves(&config);

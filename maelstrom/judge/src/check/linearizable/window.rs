@@ -13,11 +13,12 @@ use super::problem::{Call, Problem};
 use super::register::NIL;
 use super::search::{Outcome, search};
 
-/// A value that appears in no operation.
+/// A value that appears in no operation. As a window's initial value, it stands for all values that
+/// no call in the window requires.
 const UNUSED_VALUE: Symbol = Symbol::MAX;
 
-/// The search budget per window, in configurations. A proof that needs a larger budget would be too
-/// hard for a person to follow.
+/// The search budget per window, in configurations (search states). A proof that needs a larger
+/// budget would be too hard for a person to follow.
 const BUDGET: usize = 20_000;
 
 /// The maximum length of a window, in operations.
@@ -37,9 +38,10 @@ pub(super) struct Window {
     pub from_start: bool,
 }
 
-/// Finds the shortest window that proves the violation and ends when the call `stuck` returns.
-/// Irrelevant calls are removed from the window. Returns `None` if there is no such window within
-/// the length limit.
+/// Finds the shortest window that proves the violation and ends when `stuck`, the call that cannot
+/// be linearized, returns. Reads that the proof does not need are removed from the window, and so
+/// are indeterminate calls that no call could observe. Returns `None` if there is no such window
+/// within the length limit.
 pub(super) fn shortest(calls: &[Call], stuck: usize) -> Option<Window> {
     let end = calls[stuck]
         .returned
@@ -119,7 +121,8 @@ impl Window {
         !self.is_violation(calls, Some(extra_call))
     }
 
-    /// Returns the window as a separate search problem, with `extra_call` as an optional call.
+    /// Returns the window as a separate search problem, in which the indeterminate calls and
+    /// `extra_call` may or may not take effect.
     fn to_problem(&self, calls: &[Call], extra_call: Option<Call>) -> Problem {
         let inside = self.calls.iter().map(|&call| calls[call]);
         let indeterminate = self.indeterminate.iter().map(|&call| calls[call]);

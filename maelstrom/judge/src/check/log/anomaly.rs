@@ -1,4 +1,7 @@
-//! The anomalies that the log checker detects.
+//! The anomalies that the checker for Kafka-style logs detects.
+//!
+//! Each key has its own log. Clients *send* messages to it and *poll* messages from it. The *index*
+//! of an offset is its rank among all observed offsets of the same key.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +9,8 @@ use super::cycle::Edge;
 use super::parsed::{Key, Message, OpId};
 use crate::check::Flaw;
 
-/// A class of anomalies, named as in Jepsen. The variants are sorted by Jepsen's names, and later
-/// additions come last.
+/// A class of anomalies, named as in Jepsen. The variants are in the ASCII order of Jepsen's names.
+/// `Unreached`, which Jepsen lacks, comes last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum ErrorType {
@@ -18,7 +21,8 @@ pub enum ErrorType {
     /// Like `G1c`, but the cycle includes real-time edges: a message was polled before its send
     /// began.
     G1cRealtime,
-    /// The dependency graph contains a cycle of the kind [`ErrorType::G1c`].
+    /// The dependency graph contains a cycle of the kind [`ErrorType::G1c`]. This violates PL-2,
+    /// Adya's name for read committed.
     Pl2CycleExists,
     /// A message is at several offsets of its key.
     Duplicate,
@@ -26,7 +30,8 @@ pub enum ErrorType {
     EmptyTransactionGraph,
     /// An offset holds several messages.
     InconsistentOffsets,
-    /// Within one operation, a poll goes backward or repeats a message.
+    /// Within one operation, a poll goes backward or repeats a message. The prefix `Int` means
+    /// internal to one operation.
     IntNonmonotonicPoll,
     /// Within one operation, sends go backward in the log.
     IntNonmonotonicSend,
@@ -48,8 +53,8 @@ pub enum ErrorType {
     StrongPl2CycleExists,
     /// Acknowledged messages that no process had polled by the end of the run.
     Unseen,
-    /// Acknowledged messages that a client did not receive in the final phase, although it read
-    /// each log from the beginning.
+    /// Acknowledged messages that a client did not receive when it read each log from the beginning
+    /// at the end of the run, although other clients polled them.
     Unreached,
 }
 
@@ -100,8 +105,9 @@ impl ErrorType {
         )
     }
 
-    /// Returns whether the anomaly may be transient, so that later operations could resolve it. For
-    /// example, a poll from the beginning may still return a message that no poll has returned yet.
+    /// Returns whether the anomaly may be transient, which means that later operations could
+    /// resolve it. For example, a message that is unseen so far may still be returned by a later
+    /// poll.
     pub fn may_pass(self) -> bool {
         use ErrorType::{EmptyTransactionGraph, LostWrite, Unreached, Unseen};
         matches!(self, EmptyTransactionGraph | LostWrite | Unreached | Unseen)
@@ -136,7 +142,8 @@ pub(super) struct Violation {
     pub(super) key: Key,
     /// The affected messages.
     pub(super) messages: Vec<Message>,
-    /// The operations that prove the anomaly. The senders come first, if they are relevant.
+    /// The operations that prove the anomaly. If these include the sends of `messages`, the sends
+    /// come first.
     pub(super) ops: Vec<OpId>,
     pub(super) kind: ViolationKind,
 }
@@ -144,7 +151,7 @@ pub(super) struct Violation {
 /// The details of a violation. Below, "the last operation" is the last entry of `Violation::ops`.
 #[derive(Clone, Debug)]
 pub(super) enum ViolationKind {
-    /// All messages are at the offset with this index.
+    /// All of `Violation::messages` are at the same offset, which has this index.
     Conflict { index: usize },
     /// The message is at several offsets.
     Duplicate { offsets: Vec<i64> },
@@ -153,8 +160,8 @@ pub(super) enum ViolationKind {
     /// No operation read the message at `index`, but the last operation read the message at
     /// `max_read_index`.
     Lost { index: usize, max_read_index: usize },
-    /// From the first message to the second, the index changes by `delta` instead of 1. The
-    /// messages are consecutive polls or sends of one operation or one process.
+    /// One operation or one process polled (or sent) two messages in a row, but the index changed
+    /// by `delta` instead of 1.
     Jump { delta: i64 },
     /// A reader that started from the beginning never received the messages, although other clients
     /// polled them. The last operation is the reader's final poll.
@@ -175,8 +182,8 @@ impl Anomaly {
         }
     }
 
-    /// Returns this anomaly's contribution to the error count. Each undelivered message counts as
-    /// one error.
+    /// Returns this anomaly's contribution to the error count. That is the number of messages for
+    /// unseen or unreached messages, and 1 otherwise.
     fn count(&self) -> usize {
         match self {
             Anomaly::Violation(violation) if matches!(violation.kind, ViolationKind::Unreached) => {

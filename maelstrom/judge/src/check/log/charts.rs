@@ -38,7 +38,8 @@ pub(super) fn build_charts(parsed: &ParsedHistory) -> Vec<Chart> {
     ]
 }
 
-/// Returns the number of acknowledged but unpolled messages over time, with one point per change.
+/// Returns the number of unseen messages over time, with one point per change. A message is
+/// *unseen* if it has been acknowledged but no poll has returned it yet.
 fn unseen_counts(parsed: &ParsedHistory) -> Vec<(Duration, f64)> {
     let mut changes: BTreeMap<Duration, f64> = BTreeMap::new();
     for message in parsed.keys.iter().flat_map(|key| &key.messages) {

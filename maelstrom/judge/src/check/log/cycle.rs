@@ -20,9 +20,10 @@ pub(super) struct Edge {
     pub(super) message: Option<(Key, Message)>,
 }
 
-/// Reports each strongly connected component, together with one of its short cycles. The cycle is
-/// of the most severe kind that the component contains. Also reports a history that has operations
-/// but no dependencies.
+/// Reports each strongly connected component of the dependency graph, together with one of its
+/// short cycles. A cycle of only write-read edges (`G1c`) is preferred to a cycle that needs
+/// real-time edges (`G1cRealtime`). Under Jepsen's rules, also reports a history that has
+/// operations but no dependencies.
 pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     let ops = &parsed.ops;
     let real_time = RealTime::new(ops.iter().map(|op| match op.kind {
@@ -34,8 +35,9 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
     let graph = Graph::build(ops.len(), |reader, add_edge| {
         let op = &ops[reader];
         for (writer, _) in polled_messages(parsed, reader) {
-            // Real-time order implies nearly every write-read edge. Omit an implied edge unless it
-            // could be part of a pure write-read cycle.
+            // To keep the graph small, omit a write-read edge that a real-time edge already
+            // implies. But keep the edge if the reader also sends, because the edge could then be
+            // part of a cycle of only write-read edges.
             if !op.sends.is_empty() || !ops[writer].precedes(op) {
                 add_edge(writer, Relation::Wr);
             }
@@ -52,9 +54,9 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
             writers.map(move |writer| (writer, reader))
         });
         let mut write_read_edges: Vec<(usize, usize)> = write_reads.collect();
-        let mut links = write_read_edges.clone();
-        // First look for a pure write-read cycle, which can only consist of transactions that both
-        // send and poll.
+        let mut search_edges = write_read_edges.clone();
+        // First look for a cycle of only write-read edges. Such a cycle can only consist of
+        // transactions that both send and poll.
         let components =
             Components::from_edges(scc.len(), write_read_edges.iter().copied()).members;
         let component = components
@@ -67,14 +69,14 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
                 (ErrorType::G1c, ErrorType::Pl2CycleExists, component)
             }
             None => {
-                real_time.for_each_edge(&scc, |first, second| links.push((first, second)));
+                real_time.for_each_edge(&scc, |first, second| search_edges.push((first, second)));
                 // Add a direct real-time edge wherever a message was polled before its send began,
                 // because that edge gives the shortest possible cycle.
                 let op = |position: usize| &ops[scc[position]];
                 let reversed_edges = write_read_edges
                     .iter()
                     .map(|&(writer, reader)| (reader, writer));
-                links.extend(reversed_edges.filter(|&(a, b)| op(a).precedes(op(b))));
+                search_edges.extend(reversed_edges.filter(|&(a, b)| op(a).precedes(op(b))));
                 let all_positions = (0..scc.len()).collect();
                 (
                     ErrorType::G1cRealtime,
@@ -85,7 +87,7 @@ pub(super) fn find_cycles(parsed: &ParsedHistory, anomalies: &mut Anomalies) {
         };
         let members = members.into_iter().map(|position| scc[position]).collect();
         anomalies.add(component_error, Anomaly::Component(members));
-        let mut paths = PathFinder::new(scc.len(), links.into_iter());
+        let mut paths = PathFinder::new(scc.len(), search_edges.into_iter());
         let shortest_cycle = paths.shortest_cycle(write_read_edges.into_iter(), |_| true);
         let shortest_cycle =
             shortest_cycle.expect("real time is acyclic, so every cycle has a write-read edge");
@@ -112,15 +114,15 @@ fn polled_messages(
     with_senders.filter(move |(writer, _)| *writer != reader)
 }
 
-/// Returns the edges of a cycle, starting with the write-read edge from its last operation to its
-/// first.
+/// Returns the edges of the cycle through the operations in `walk`. The first edge is the
+/// write-read edge from the last operation of `walk` to the first.
 fn cycle_edges(parsed: &ParsedHistory, walk: &[OpId]) -> Vec<Edge> {
     let mut edges: Vec<Edge> = Vec::new();
     for (&from, &to) in walk.iter().cycle().skip(walk.len() - 1).zip(walk) {
         let message = polled_messages(parsed, to).find(|(writer, _)| *writer == from);
         let message = message.map(|(_, message)| message);
         match edges.last_mut() {
-            // Merge consecutive real-time edges, because the operation between them adds nothing.
+            // Merge consecutive real-time edges, because real-time order is transitive.
             Some(previous) if previous.message.is_none() && message.is_none() => previous.to = to,
             _ => edges.push(Edge { from, to, message }),
         }

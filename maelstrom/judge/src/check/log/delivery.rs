@@ -1,6 +1,9 @@
-//! Checks that all sent messages, and no others, are delivered. Detects phantoms (messages that
-//! nobody sent), aborted reads, lost writes, and messages that no poll had returned by the end of
-//! the run.
+//! Checks that all messages that were sent to a log, and no others, are delivered. Detects phantoms
+//! (polled messages that nobody sent), aborted reads (polled messages whose send failed), lost
+//! writes, and messages that no poll had returned by the end of the run.
+//!
+//! A message is *read* if a successful poll returned it. The *index* of an offset is its rank among
+//! all observed offsets of the same key.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +16,7 @@ use crate::history::Kind;
 
 /// A message that was polled but never sent.
 pub(super) struct Phantom<'h> {
-    /// The index of the poll's completion.
+    /// The position of the poll's completion in the history.
     pub poll: usize,
     key: &'h Value,
     message: &'h Value,
@@ -104,8 +107,9 @@ fn are_pairs_reversed(parsed: &ParsedHistory<'_>, key: Key, example: &Record) ->
     is_reversed(key, example) && 10 * reversed_count >= 9 * polled_pairs().count()
 }
 
-/// Finds a key that appears in a poll although none of its messages was ever read. Jepsen's checker
-/// crashes on such a key: it looks up the last message read, whose index is then -1.
+/// Finds a key that a poll lists with no messages, and for which no other poll returned a message
+/// either. Jepsen's checker crashes on such a key, because it looks up the last message read at
+/// index -1.
 pub(super) fn find_never_read_key(parsed: &ParsedHistory) -> Option<Uncheckable> {
     parsed.keys.iter().enumerate().find_map(|(key, info)| {
         let poll = info.first_poll?;
@@ -156,10 +160,10 @@ fn find_own_message(op: &LogOp) -> Option<(Key, Message)> {
 
 /// Finds messages that were never read although a later message of their key was read.
 ///
-/// Every message up to the highest index read must have been read. For a message that was seen at
-/// several indices, the first index is used to compute this bound, and the last index is used to
-/// decide whether the message is within the bound. A duplicate alone therefore does not make other
-/// messages look lost.
+/// The highest index read is the *bound*: every message up to it must have been read. A duplicated
+/// message has several indices. If that message was read, only its first index counts toward the
+/// bound. If it was not read, it is lost only if its last index is within the bound. A duplicate
+/// alone therefore does not make messages look lost.
 pub(super) fn find_lost_writes(
     parsed: &ParsedHistory,
     orders: &[VersionOrder],

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::iteration::{ARRAY_MAP_MAX, hash_order_key};
+use super::hash_order::{ARRAY_MAP_MAX, hash_order_key};
 use super::parsed::{Key, ParsedHistory, Record, RecordsByKey};
 use crate::edn::Value;
 use crate::history::{Kind, Process};
@@ -80,7 +80,8 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
     let Some(worst) = worst else {
         return Value::map([("time", 0.0.into()), ("lag", 0.0.into())]);
     };
-    // Divide the nanoseconds instead of calling `as_secs_f64`, which rounds twice.
+    // Divide the nanoseconds, which rounds only once. `as_secs_f64` rounds twice, so its last digit
+    // can differ.
     let seconds = |duration: Duration| Value::from(duration.as_nanos() as f64 / 1e9);
     Value::map([
         ("time", seconds(worst.time)),
@@ -96,25 +97,28 @@ pub(super) fn to_edn(worst: Option<&RealtimeLag>) -> Value {
 struct LogGrowth(Vec<(i64, Duration)>);
 
 impl LogGrowth {
-    fn extend(&mut self, offset: i64, time: Duration) {
+    /// Records that `offset` was observed at `time`, if it is higher than all earlier offsets.
+    fn record_offset(&mut self, offset: i64, time: Duration) {
         if self.0.last().is_none_or(|(end, _)| offset > *end) {
             self.0.push((offset, time));
         }
     }
 
-    /// Returns the time at which an offset above `position` was first observed.
+    /// Returns the time at which an offset above `position` was first observed, or `None` if there
+    /// was no such offset.
     fn first_exceeded_at(&self, position: i64) -> Option<Duration> {
         let next = self.0.partition_point(|(end, _)| *end <= position);
         self.0.get(next).map(|(_, time)| *time)
     }
 }
 
+/// Returns the growth of each key's log.
 fn log_growth(parsed: &ParsedHistory) -> Vec<LogGrowth> {
     let mut growth = vec![LogGrowth::default(); parsed.keys.len()];
     for op in parsed.ops.iter().filter(|op| op.kind != Kind::Fail) {
         for (key, records) in op.sends.iter().chain(&op.polls) {
             if let Some(offset) = max_offset(records) {
-                growth[*key].extend(offset, op.completion.time);
+                growth[*key].record_offset(offset, op.completion.time);
             }
         }
     }
@@ -125,17 +129,20 @@ fn max_offset(records: &[Record]) -> Option<i64> {
     records.iter().filter_map(|record| record.offset).max()
 }
 
-/// The highest offset that a process has seen for each of its keys, or -1 if it has seen none.
+/// A process's position in each of its keys' logs: the highest offset that the process has seen, or
+/// -1 if it has seen none.
 #[derive(Default)]
 struct Positions {
-    /// The positions in Maelstrom's iteration order, which breaks ties between equal lags.
+    /// The positions, in the order in which Maelstrom's Clojure map would iterate over them. If
+    /// several keys have the worst lag, the first is reported.
     entries: Vec<(Key, i64)>,
     /// The index of each key in `entries`.
     index_by_key: BTreeMap<Key, usize>,
 }
 
 impl Positions {
-    /// Keeps the positions of the keys that remain assigned. Newly assigned keys start at -1.
+    /// Applies an `assign` operation, which sets the keys that the process polls. Keys that remain
+    /// assigned keep their positions, new keys start at -1, and all other keys are removed.
     fn assign(&mut self, keys: &[Key], parsed: &ParsedHistory) {
         let previous = std::mem::take(self);
         for &key in keys {

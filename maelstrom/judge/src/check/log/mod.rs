@@ -1,33 +1,33 @@
 //! The checker for the `kafka` workload. It verifies that logs keep all acknowledged messages in a
 //! single order, and that consumers see all of them.
 //!
-//! Every committed send and every poll reveals which message is at which offset. From these
-//! observations, the checker reconstructs each key's log, which Jepsen calls the *version order*.
-//! It then checks each operation against that log:
+//! Polls and successful sends reveal which message is at which offset. From these observations, the
+//! checker reconstructs each key's log, which Jepsen calls the *version order*. It then checks each
+//! operation against that log:
 //!
 //! - A message must have one offset, and an offset must have one message.
 //! - A message is lost if consumers moved past it without seeing it.
 //! - A process must not move backward or skip messages.
 //! - A message must not be polled before it was sent, or if its send failed.
 //! - Every acknowledged message must be polled by the end of the run.
-//! - A client that reads a log from the beginning in the final phase must receive all of it.
+//! - A client that reads a log from the beginning at the end of the run must receive all of it.
 //!
 //! The error types, their counts, the verdict and the treatment of undecidable cases match
 //! `jepsen.tests.kafka`, which Maelstrom uses. Only [`ErrorType::Unreached`] has no counterpart in
-//! Jepsen. Unlike in Jepsen, offsets may be arbitrarily sparse, because neither time nor memory
-//! grows with the magnitude of the offsets.
+//! Jepsen. Unlike Jepsen, this checker can handle arbitrarily large gaps between offsets, because
+//! its time and memory do not depend on the size of the offsets.
 
 mod anomaly;
 mod charts;
 mod cycle;
 mod delivery;
-mod iteration;
+mod hash_order;
 mod lag;
 mod order;
 mod parsed;
+mod parser;
 mod progress;
 mod reach;
-mod reading;
 mod report;
 
 #[cfg(test)]
@@ -105,6 +105,7 @@ impl Analysis for LogAnalysis {
 
     fn proves_anomaly(&self) -> bool {
         let mut errors = self.errors.keys();
+        // A polled message that nobody sent (a phantom) is the only anomaly without an `ErrorType`.
         let has_phantom = self.verdict == Verdict::Invalid && self.errors.is_empty();
         has_phantom || errors.any(|error| error.invalidates() && !error.may_pass())
     }
@@ -156,10 +157,13 @@ impl Uncheckable {
 
 /// Checks a history of `send`, `poll`, `assign` and `crash`.
 ///
-/// As in Maelstrom, the verdict is unknown if a poll returned a message that was never sent. It is
-/// also unknown if a poll returned an empty list for a key and no poll ever returned a message for
-/// that key (see [`VALID_IN_EDDY`]). Finally, the verdict is unknown if clients sent the same
-/// message twice and the history shows a duplicate or an aborted read.
+/// The verdict is unknown in these cases:
+///
+/// - A poll returned a message that was never sent. Maelstrom's verdict is also unknown then.
+/// - A poll returned an empty list for a key, and no poll ever returned a message for that key.
+///   Maelstrom's checker crashes on such a history (see [`VALID_IN_EDDY`]).
+/// - Clients sent the same message twice, and the history shows a duplicate or a poll of a message
+///   whose send failed. The second send could explain either anomaly.
 pub fn check(history: &History) -> LogAnalysis {
     check_with_rules(history, Rules::Jepsen)
 }
@@ -254,10 +258,10 @@ fn analyze(history: &History, rules: Rules) -> Result<LogAnalysis, Uncheckable> 
             error_names(&errors, ErrorType::invalidates),
         ),
         ("error-types", error_names(&errors, |_| true)),
-        ("info-txn-causes", info_causes(history)),
+        ("info-txn-causes", indeterminate_errors(history)),
     ];
     results.extend(report.entries(&anomalies));
-    let summaries = report.explain(&anomalies);
+    let summaries = report.summarize(&anomalies);
     let mut lines = Vec::from_iter(is_invalid.then(|| report::format_summaries(&summaries)));
     if let Some(Uncheckable { error, text }) = jepsen_crash {
         results.extend([("error", error), (VALID_IN_EDDY, (!is_invalid).into())]);
@@ -291,11 +295,11 @@ fn error_names(
 }
 
 /// Returns the distinct errors of the indeterminate sends and polls, in order of first appearance.
-fn info_causes(history: &History) -> Value {
+fn indeterminate_errors(history: &History) -> Value {
     let mut seen = BTreeSet::new();
     let causes = history
         .iter()
-        .filter(|op| op.kind == Kind::Info && reading::is_transactional(&op.f))
+        .filter(|op| op.kind == Kind::Info && parser::is_transactional(&op.f))
         .map(|op| op.error.as_deref().cloned().unwrap_or_default())
         .filter(|cause| seen.insert(cause.clone()));
     Value::list(causes.collect::<Vec<Value>>())

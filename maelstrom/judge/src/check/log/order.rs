@@ -1,11 +1,12 @@
-//! Reconstructs the version order of each key's log from all sends and polls.
+//! Reconstructs each key's log from all sends and polls. Jepsen calls the result the key's *version
+//! order*.
 //!
 //! The *index* of an offset is its rank among all observed offsets of the same key. All comparisons
 //! use indices, so gaps between offsets are irrelevant. Offsets can even be timestamps.
 
 use super::Uncheckable;
 use super::anomaly::{Anomalies, ErrorType, ViolationKind};
-use super::iteration::hash_order_key;
+use super::hash_order::hash_order_key;
 use super::parsed::{Message, ParsedHistory};
 
 /// The log of one key.
@@ -15,10 +16,11 @@ pub(super) struct VersionOrder {
     pub(super) offsets: Vec<i64>,
     /// The messages seen at each index. A correct log has exactly one per index.
     pub(super) messages_at: Vec<Vec<Message>>,
-    /// The message that represents each index. If several messages were seen at an index, only one
-    /// of them represents it.
+    /// The one message that stands for each index when the checker compares positions. If several
+    /// messages were seen at an index, the others have no position there.
     pub(super) representative: Vec<Message>,
-    /// For each message, the last index that it represents.
+    /// For each message, the last index at which it is the `representative`, or `None` if there is
+    /// no such index.
     index_of: Vec<Option<usize>>,
     /// For each message, the first index at which it was seen.
     pub(super) first_index: Vec<Option<usize>>,
@@ -42,11 +44,14 @@ impl VersionOrder {
         }
     }
 
-    /// Returns the offset of a message, or `None` if the message does not represent any index.
+    /// Returns the offset of a message, or `None` if the message is not the `representative` of any
+    /// index.
     pub(super) fn offset_of(&self, message: Message) -> Option<i64> {
         self.index_of[message].map(|index| self.offsets[index])
     }
 
+    /// Builds a log from observed `(offset, message)` pairs. `sort_keys` has each message's
+    /// position in Clojure's hash order.
     fn new(mut observations: Vec<(i64, Message)>, sort_keys: &[u64]) -> VersionOrder {
         observations.sort();
         observations.dedup();
@@ -79,16 +84,17 @@ impl VersionOrder {
 
 /// Returns the version order of every key.
 ///
-/// A send counts only if it is known to have taken effect. A poll counts regardless of its
-/// operation's outcome, because any message that it returns must be in the log.
+/// The offset of a send is used only if the send is known to have taken effect. The offsets in a
+/// poll are used regardless of the operation's outcome, because any message that a poll returns
+/// must be in the log.
 ///
 /// # Errors
 ///
 /// Returns an error if a message was seen at a negative offset.
 pub(super) fn version_orders(parsed: &ParsedHistory) -> Result<Vec<VersionOrder>, Uncheckable> {
     let mut observations: Vec<Vec<(i64, Message)>> = vec![Vec::new(); parsed.keys.len()];
-    // The last offset of each message. Messages nearly always reappear at the same offset, so this
-    // avoids most duplicate entries.
+    // The offset at which each message was last seen. Messages nearly always reappear at the same
+    // offset, and skipping those repeats keeps `observations` small.
     let messages = parsed.keys.iter().map(|key| vec![None; key.messages.len()]);
     let mut latest_offsets: Vec<Vec<Option<i64>>> = messages.collect();
     for (id, op) in parsed.ops.iter().enumerate() {

@@ -1,11 +1,12 @@
-//! An indexed form of a history's sends, polls and assignments.
+//! An indexed form of a log history's sends, polls and assignments. An *assignment* sets the keys
+//! that a process polls from then on.
 //!
 //! Keys, and the messages of each key, are interned as small integers. Looking up a message's
-//! sender, reader or position is then a vector access, and no cost depends on the size of the
-//! offsets.
+//! writer (the operation that sent it), reader or position is then a vector access, and no cost
+//! depends on the size of the offsets.
 
 use super::Rules;
-use crate::check::numbers::Interner;
+use crate::check::interner::Interner;
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
 
@@ -19,6 +20,7 @@ pub(super) type OpId = usize;
 /// The log operations of a history, in completion order.
 #[derive(Default)]
 pub(super) struct ParsedHistory<'h> {
+    /// Whether the checks follow Jepsen's behavior or the strict definitions of the anomalies.
     pub(super) rules: Rules,
     pub(super) ops: Vec<LogOp<'h>>,
     /// The interned keys.
@@ -52,7 +54,7 @@ pub(super) type RecordsByKey = Vec<(Key, Vec<Record>)>;
 /// A message and its offset, as observed by one operation.
 #[derive(Clone, Copy)]
 pub(super) struct Record {
-    /// The offset, which is unknown for sends that were not acknowledged.
+    /// The offset, or `None` for sends that were not acknowledged.
     pub(super) offset: Option<i64>,
     pub(super) message: Message,
 }
@@ -146,7 +148,8 @@ impl<'h> ParsedHistory<'h> {
 }
 
 impl LogOp<'_> {
-    /// Returns whether the operation sends or polls, which makes it a node of the dependency graph.
+    /// Returns whether the operation sends or polls, as opposed to being an assignment. Only such
+    /// operations can be part of a dependency cycle.
     pub(super) fn is_transaction(&self) -> bool {
         self.assigned_keys.is_none()
     }

@@ -13,13 +13,15 @@ use super::order::VersionOrder;
 use super::parsed::{Key, LogOp, Message, OpId, ParsedHistory, Record, RecordsByKey};
 use crate::history::{Kind, Process};
 
-/// The rules for one kind of progress through a log: polling or sending.
+/// The rules for one kind of progress through a log: polling or sending. A process has a separate
+/// position in the log for each kind.
 struct ProgressRules {
     /// Returns the messages of an operation, grouped by key.
     messages: for<'s> fn(&'s LogOp<'_>) -> &'s RecordsByKey,
     /// Whether an operation with this outcome advances its process's position.
     advances_position: fn(Kind) -> bool,
-    /// Whether an assignment can reset a process's position.
+    /// Whether an assignment (an operation that sets the keys to poll) can reset a process's
+    /// position. Under `Rules::Jepsen` it always can, regardless of this field.
     is_reset_by_assignment: bool,
     within_operation: JumpErrors,
     between_operations: JumpErrors,
@@ -27,6 +29,7 @@ struct ProgressRules {
 
 /// The error types for skipping ahead in a log, and for repeating a message or moving backward.
 struct JumpErrors {
+    /// The error type for a skip, or `None` if skipping is allowed.
     skip: Option<ErrorType>,
     nonmonotonic: ErrorType,
 }
@@ -61,7 +64,7 @@ const SEND_RULES: ProgressRules = ProgressRules {
 };
 
 /// A process's position in a log: its last operation on the log, and that operation's last message.
-/// An empty poll has no message.
+/// The message is `None` if the operation was an empty poll.
 type Position = (OpId, Option<Message>);
 
 /// Finds skipped messages and backward steps, both within and between operations.
@@ -76,7 +79,8 @@ pub(super) fn find_jumps(
         for (id, op) in parsed.ops.iter().enumerate() {
             let positions = processes.entry(op.completion.process).or_default();
             // After an assignment that may have taken effect, a process keeps only the positions of
-            // the assigned keys.
+            // the assigned keys. Under `Rules::Definition`, it loses those too if the assignment
+            // seeks to the beginning.
             if let Some(keys) = &op.assigned_keys
                 && op.kind != Kind::Fail
                 && (progress.is_reset_by_assignment || is_jepsen)
@@ -123,9 +127,10 @@ pub(super) fn find_jumps(
                 if let Some(previous_position) = positions.get(key) {
                     check_step(*previous_position, first, &progress.between_operations);
                 }
-                // In Jepsen, an empty poll or an indeterminate send also replaces the position.
-                // Jepsen therefore misses a jump across such an operation, and reports a false
-                // anomaly if a send takes effect late.
+                // Under `Rules::Definition`, only a successful operation with messages replaces the
+                // position. In Jepsen, an empty poll or an indeterminate send does too. Jepsen
+                // therefore misses a jump across such an operation, and reports a false anomaly if
+                // a send takes effect late.
                 if is_jepsen || (op.kind == Kind::Ok && !records.is_empty()) {
                     positions.insert(*key, last);
                 }

@@ -1,8 +1,8 @@
 //! Checks that every reader in the final phase received all messages.
 //!
-//! At the end of a run, every client polls each log again from the beginning. If a client stops
-//! receiving messages before the end of the log, its node is missing messages. The other checks
-//! cannot detect this, because other clients did poll those messages.
+//! In the final phase, at the end of a run, every client polls each log again from the beginning.
+//! If a client stops receiving messages before the end of the log, its node is missing messages.
+//! The other checks cannot detect this, because other clients did poll those messages.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +17,10 @@ const EMPTY_POLLS_MIN: usize = 3;
 
 /// A process that reads the logs from the beginning.
 struct Reader {
-    /// The assignment that moved the reader to the beginning.
+    /// The `assign` operation that moved the reader to the beginning.
     assignment: OpId,
-    /// The last index that the reader has read for each key, if any.
+    /// For each key, the log index (the rank of the offset) of the last message that the reader
+    /// received, or `None` if it has received none.
     positions: BTreeMap<Key, Option<usize>>,
     /// The number of empty polls since the last message.
     empty_polls: usize,
@@ -70,6 +71,8 @@ pub(super) fn find_unreached(
 }
 
 impl Reader {
+    /// Reports the messages beyond this reader's positions that were acknowledged before the reader
+    /// started, and that some client polled.
     fn find_missing(
         &self,
         parsed: &ParsedHistory,

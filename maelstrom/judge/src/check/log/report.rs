@@ -1,4 +1,7 @@
 //! Formats the anomalies of a log, both as EDN with Jepsen's keys and as text.
+//!
+//! An `Anomaly` is one occurrence of an error type. A `Violation` is an anomaly that concerns the
+//! log of a single key.
 
 use std::collections::BTreeSet;
 
@@ -11,9 +14,9 @@ use crate::check::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::Kind;
 
-/// The maximum number of one-line examples per error type.
+/// The maximum number of examples per error type in the EDN results, if the examples are short.
 const SHORT_EXAMPLES_MAX: usize = 32;
-/// The maximum number of examples per error type if the examples contain whole operations.
+/// The same limit for jumps (skips and backward steps) and cycles, whose examples are long.
 const LONG_EXAMPLES_MAX: usize = 8;
 
 /// If an operation polled more messages than this, the results show only the affected messages and
@@ -58,15 +61,17 @@ impl ErrorSummary {
         format!("{} ({}): {}", self.error.name(), self.count, self.text)
     }
 
-    /// Returns whether this error has keys and all of them are also affected by `other`.
+    /// Returns whether this error type affects at least one key, and affects only keys that `other`
+    /// also affects.
     fn is_symptom_of(&self, other: &ErrorSummary) -> bool {
         !self.keys.is_empty() && self.keys.is_subset(&other.keys)
     }
 }
 
 /// Returns the explanation, which starts with a line for the first error type. Each further type
-/// gets its own line if it affects additional keys. The remaining types are assumed to be symptoms
-/// of the same bug, and share one line.
+/// gets its own line if it affects a key that the first type does not affect, or if it is not
+/// specific to any key. The remaining types are assumed to be symptoms of the same bug, and share
+/// one line.
 pub(super) fn format_summaries(summaries: &[ErrorSummary]) -> String {
     let Some((root_cause, rest)) = summaries.split_first() else {
         return String::new();
@@ -116,9 +121,9 @@ impl Report<'_, '_> {
         by_type.0.iter().map(entry).collect()
     }
 
-    /// Explains the error types that make the run invalid. Likely causes come before their
-    /// consequences.
-    pub(super) fn explain(&self, by_type: &Anomalies) -> Vec<ErrorSummary> {
+    /// Returns a summary of each error type that makes the run invalid. Likely causes come before
+    /// their consequences.
+    pub(super) fn summarize(&self, by_type: &Anomalies) -> Vec<ErrorSummary> {
         let mut counts: Vec<(ErrorType, usize)> = by_type.counts().into_iter().collect();
         counts.retain(|(error, _)| error.invalidates());
         counts.sort_by_key(|(error, _)| (error.is_consequence(), *error == ErrorType::Unreached));
@@ -486,8 +491,9 @@ impl Report<'_, '_> {
     }
 }
 
-/// Selects the examples to show: the largest skips, the largest backward steps, the shortest cycles
-/// and the simplest conflicts.
+/// Selects the examples to show from anomalies of one error type. Depending on the type, these are
+/// the largest skips, the largest backward steps, the shortest cycles or the conflicts with the
+/// fewest messages.
 fn best_examples(anomalies: &[Anomaly]) -> Vec<&Anomaly> {
     let mut examples: Vec<&Anomaly> = anomalies.iter().collect();
     examples.sort_by_key(|anomaly| match anomaly {

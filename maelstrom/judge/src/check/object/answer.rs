@@ -1,14 +1,15 @@
 //! Decides whether calls are linearizable, and returns a linearization or a minimized
 //! counterexample.
 
-use super::layout::OpEquality;
+use super::call_index::OpEquality;
 use super::search::{SearchResult, search};
 use super::{Call, Model};
 
 /// Counterexamples with more calls than this are not minimized.
 const MAX_MINIMIZED: usize = 300;
 
-/// The maximum total number of configurations to visit while minimizing a counterexample.
+/// The maximum total number of configurations (search states) to visit while minimizing a
+/// counterexample.
 const MINIMIZATION_BUDGET: usize = 200_000;
 
 /// The result of a linearizability check. Calls are linearizable if they can be ordered so that
@@ -21,8 +22,8 @@ pub enum Answer<S> {
     /// The calls are not linearizable.
     Contradiction {
         /// A counterexample: the indices of calls that cannot be linearized, whether or not the
-        /// remaining calls take effect. The indices are in invocation order. In a history with
-        /// thousands of calls, this list may not be minimized.
+        /// remaining calls take effect. The indices are in invocation order. The list is not always
+        /// minimal, because minimization gives up on long lists and has a limited budget.
         calls: Vec<usize>,
         /// The first call, in return order, that cannot be linearized. It is one of `calls`.
         stuck: usize,
@@ -38,8 +39,9 @@ pub enum Answer<S> {
 }
 
 /// Searches for a linearization of `calls`. The search passes the number of visited configurations
-/// to `should_continue`, and stops when that callback returns `false`. A limit on that number
-/// bounds time and memory identically on every machine. For a time limit, check a clock instead:
+/// (search states) to `should_continue`, and stops when that callback returns `false`. A limit on
+/// that number bounds time and memory identically on every machine. For a time limit, check a clock
+/// in the callback instead:
 ///
 /// ```
 /// # use std::time::{Duration, Instant};
@@ -98,7 +100,8 @@ fn minimal_counterexample<M: Model>(
         invoked_calls.iter().copied().filter(is_answered).collect();
     let mut visited = 0;
     // Checks whether `subset` is still a counterexample when all other calls are treated as
-    // unanswered. Also returns whether any budget remains.
+    // unanswered, which means that they may or may not have taken effect. Also returns whether any
+    // budget remains.
     let mut check_subset = |subset: &[usize]| {
         let mut is_kept = vec![false; calls.len()];
         subset.iter().for_each(|&call| is_kept[call] = true);
@@ -120,18 +123,19 @@ fn minimal_counterexample<M: Model>(
             visited < MINIMIZATION_BUDGET,
         )
     };
-    // Most counterexamples involve only the calls shortly before the stuck call.
+    // Most counterexamples involve only the calls shortly before the stuck call. So first try the
+    // last 1, 2, 4, … calls.
     counterexample.sort_by_key(|&call| calls[call].returned);
     let window_lengths = (0..)
         .map(|power| 1 << power)
         .take_while(|&length| length <= MAX_MINIMIZED);
     for length in window_lengths {
         let window = &counterexample[counterexample.len().saturating_sub(length)..];
-        let (is_contradictory, should_continue) = check_subset(window);
+        let (is_contradictory, has_budget) = check_subset(window);
         if is_contradictory {
             counterexample = window.to_vec();
         }
-        if is_contradictory || !should_continue {
+        if is_contradictory || !has_budget {
             break;
         }
     }
@@ -142,17 +146,16 @@ fn minimal_counterexample<M: Model>(
     let mut is_out_of_budget = false;
     let is_needed = |&call: &usize| call == stuck;
     minimize(counterexample, is_needed, |subset| {
-        let (is_contradictory, should_continue) =
-            (!is_out_of_budget).then(|| check_subset(&subset))?;
-        is_out_of_budget = !is_contradictory && !should_continue;
+        let (is_contradictory, has_budget) = (!is_out_of_budget).then(|| check_subset(&subset))?;
+        is_out_of_budget = !is_contradictory && !has_budget;
         is_contradictory.then_some(subset)
     })
 }
 
 /// Minimizes `items` by removing chunks, starting with half of the items. Items for which
 /// `is_needed` is true are never removed. `try_subset` receives each candidate list. It returns
-/// `None` to reject the candidate. To accept it, `try_subset` returns the candidate or a subset of
-/// it.
+/// `None` to reject the candidate. To accept the candidate, `try_subset` returns the list to
+/// continue with: the candidate or a subset of the candidate.
 pub(crate) fn minimize<T: Clone>(
     mut items: Vec<T>,
     is_needed: impl Fn(&T) -> bool,

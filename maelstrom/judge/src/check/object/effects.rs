@@ -1,10 +1,13 @@
-//! Prunes sequences of unanswered calls by caching each call's *usual effect*, which is the result
-//! that the call has in most states.
+//! Speeds up the linearizability search, which has to try sequences of unanswered calls (calls that
+//! may or may not have taken effect). This module caches each such call's *usual effect*: the
+//! result that the call has in most states. A *result* here is the list of next states that the
+//! model returns.
 //!
-//! A write produces the same state regardless of the previous state, and a compare-and-set usually
-//! has no effect. Such a call reaches the same states whether or not another unanswered call
-//! precedes it, so the search can skip the longer sequence. With hundreds of unanswered calls, this
-//! leaves hundreds of steps instead of tens of thousands.
+//! For example, a write produces the same state regardless of the previous state, and a
+//! compare-and-set is impossible in most states. A call with its usual result reaches the same
+//! states whether or not another unanswered call precedes it. The search can therefore try such a
+//! call alone, and skip the sequences in which it follows another call. With hundreds of unanswered
+//! calls, this reduces the work from tens of thousands of steps to hundreds.
 //!
 //! The cache makes no assumptions about the model. Each call is tried once in each state, and only
 //! the observed results are used.
@@ -20,11 +23,12 @@ const MAX_PROBED_STATES: usize = 16;
 #[derive(Debug)]
 pub(super) struct UsualEffects<S> {
     /// The usual result of each unanswered call. A call's result in the first state tried is
-    /// assumed to be its usual result.
+    /// assumed to be its usual result. An entry is `None` until the call has been tried.
     usual_results: Vec<Option<Vec<S>>>,
     /// For each state, the number of calls tried and the calls whose result was unusual. The list
     /// is `None` if there are too many such calls.
     exceptions: BTreeMap<Rc<S>, (u32, Option<Vec<u32>>)>,
+    /// Whether, in at least one state, most of the calls tried had their usual result.
     has_usual_effects: bool,
 }
 
@@ -37,9 +41,10 @@ impl<S: Clone + Ord> UsualEffects<S> {
         }
     }
 
-    /// Returns the calls among the first `count` that have an unusual result in `state`, in
-    /// ascending order. Returns `None` if the cache cannot narrow down the calls. `step` returns
-    /// the result of a call in that state.
+    /// Tries the first `count` unanswered calls in `state`, and returns the calls with an unusual
+    /// result, in ascending order. Returns `None` if too many results are unusual or the cache is
+    /// disabled, in which case the caller must try every call. `step` returns the result of a call
+    /// in `state`.
     pub(super) fn calls_with_unusual_result(
         &mut self,
         state: &Rc<S>,

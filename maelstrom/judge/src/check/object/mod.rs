@@ -117,14 +117,15 @@
 //! println!("{judgement}");
 //! ```
 //!
-//! [`judge`] checks calls that were recorded elsewhere, with a custom search limit. The `lin-kv`
-//! workload uses module [`linearizable`](super::linearizable) instead, whose search is specialized
-//! for registers and faster.
+//! The function [`judge`] checks calls that were recorded without a `Recorder`, and lets you choose
+//! when the search gives up. The `lin-kv` workload uses module
+//! [`linearizable`](super::linearizable) instead, whose search is specialized for registers and
+//! faster.
 
 mod answer;
+mod call_index;
 mod effects;
 mod judgement;
-mod layout;
 mod recorder;
 mod search;
 
@@ -149,8 +150,8 @@ pub trait Model {
     fn initial(&self) -> Self::State;
 
     /// Returns the possible states after applying `op` to `state`. The vector is empty if `op`
-    /// cannot have this result in `state`. It has several elements if the result does not determine
-    /// the state.
+    /// cannot have this result in `state`. It has several elements if the operation and its result
+    /// do not determine the next state.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Vec<Self::State>;
 
     /// Returns whether `op` never changes the state. Identifying read-only operations makes the
@@ -175,8 +176,8 @@ pub struct Call<Op> {
     pub op: Op,
     /// The invocation time, such as an index in the history.
     pub invoked: usize,
-    /// The return time. A call that never returned may take effect at any time after its
-    /// invocation, or never.
+    /// The return time, or `None` if the call never returned. Such an *unanswered* call may take
+    /// effect at any time after its invocation, or never.
     pub returned: Option<usize>,
 }
 
@@ -196,8 +197,8 @@ pub enum Outcome {
 /// between its invocation and its return. `budget` limits the number of visited configurations
 /// (search states).
 ///
-/// [`judge`] also returns the linearization or a small counterexample. It also detects equal
-/// operations, so it is faster when many calls are unanswered.
+/// Unlike this function, [`judge`] returns the linearization or a small counterexample. `judge`
+/// also detects equal operations, so it is faster when many calls are unanswered.
 pub fn linearize<M: Model>(model: &M, calls: &[Call<M::Op>], budget: usize) -> Outcome {
     let calls: Vec<Call<&M::Op>> = calls.iter().map(Call::as_ref).collect();
     match search(model, &calls, &|_, _| false, &mut |visited| {

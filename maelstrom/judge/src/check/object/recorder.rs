@@ -13,7 +13,7 @@ use crate::check::Verdict;
 /// several seconds, and a few hundred megabytes if states are small.
 const BUDGET: usize = 2_000_000;
 
-/// The maximum number of states in an explanation.
+/// The maximum number of the object's possible states that an explanation lists.
 const MAX_STATES_SHOWN: usize = 3;
 
 /// A history of calls with inputs `I` and outputs `O`, recorded while they happen.
@@ -24,7 +24,7 @@ const MAX_STATES_SHOWN: usize = 3;
 /// [`complete`](Recorder::complete) after you receive the reply.
 #[derive(Debug)]
 pub struct Recorder<I, O> {
-    entries: Mutex<RecorderState<I, O>>,
+    state: Mutex<RecorderState<I, O>>,
 }
 
 #[derive(Debug)]
@@ -45,13 +45,13 @@ struct RecordedCall<I, O> {
 
 impl<I, O> Default for Recorder<I, O> {
     fn default() -> Recorder<I, O> {
-        let entries = RecorderState {
+        let state = RecorderState {
             calls: Vec::new(),
             pending_calls: BTreeMap::new(),
             clock: 0,
         };
         Recorder {
-            entries: Mutex::new(entries),
+            state: Mutex::new(state),
         }
     }
 }
@@ -65,11 +65,11 @@ impl<I, O> Recorder<I, O> {
     /// Records that a process begins a call. If the process's previous call is still pending, that
     /// call remains unanswered: it may take effect at any time, or never.
     pub fn invoke(&self, process: u64, input: I) {
-        let mut entries = self.lock();
-        let invoked = entries.advance_clock();
-        let call_id = entries.calls.len();
-        entries.pending_calls.insert(process, call_id);
-        entries.calls.push(RecordedCall {
+        let mut state = self.lock();
+        let invoked = state.advance_clock();
+        let call_id = state.calls.len();
+        state.pending_calls.insert(process, call_id);
+        state.calls.push(RecordedCall {
             process,
             call: Some(Call {
                 op: (input, None),
@@ -86,9 +86,9 @@ impl<I, O> Recorder<I, O> {
     /// Panics if the process has no pending call.
     #[track_caller]
     pub fn complete(&self, process: u64, output: O) {
-        let mut entries = self.lock();
-        let returned = entries.advance_clock();
-        let call = entries
+        let mut state = self.lock();
+        let returned = state.advance_clock();
+        let call = state
             .finish_call(process)
             .as_mut()
             .expect("an open call can still take effect");
@@ -108,7 +108,7 @@ impl<I, O> Recorder<I, O> {
 
     fn lock(&self) -> MutexGuard<'_, RecorderState<I, O>> {
         // Ignore poisoning, because the history stays consistent if another thread panics.
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -140,8 +140,8 @@ pub enum Event<I, O> {
 
 impl<I, O> Extend<(u64, Event<I, O>)> for Recorder<I, O> {
     /// Records `(process, event)` pairs.
-    fn extend<T: IntoIterator<Item = (u64, Event<I, O>)>>(&mut self, entries: T) {
-        for (process, event) in entries {
+    fn extend<T: IntoIterator<Item = (u64, Event<I, O>)>>(&mut self, events: T) {
+        for (process, event) in events {
             match event {
                 Event::Invoke(input) => self.invoke(process, input),
                 Event::Complete(output) => self.complete(process, output),
@@ -152,9 +152,9 @@ impl<I, O> Extend<(u64, Event<I, O>)> for Recorder<I, O> {
 }
 
 impl<I, O> FromIterator<(u64, Event<I, O>)> for Recorder<I, O> {
-    fn from_iter<T: IntoIterator<Item = (u64, Event<I, O>)>>(entries: T) -> Recorder<I, O> {
+    fn from_iter<T: IntoIterator<Item = (u64, Event<I, O>)>>(events: T) -> Recorder<I, O> {
         let mut recorder = Recorder::new();
-        recorder.extend(entries);
+        recorder.extend(events);
         recorder
     }
 }
@@ -202,8 +202,8 @@ where
             };
             match answer {
                 Answer::Order(order) => {
-                    // A call takes effect just after its predecessors, but not before its
-                    // invocation.
+                    // To merge the orders of all keys, give each call a time. The call takes effect
+                    // just after the previous call in `order`, but not before its own invocation.
                     let mut time = 0;
                     linearization_points.extend(order.iter().map(|position| {
                         time = time.max(key_calls[*position].invoked);

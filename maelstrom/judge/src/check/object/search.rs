@@ -2,15 +2,20 @@
 //!
 //! This is the algorithm of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
 //! Lowe's memoization of dead ends ("Testing for linearizability", 2017). The search builds the
-//! linearization by *placing* one call after another. See module `layout` for the meaning of
-//! *layer*. Four rules prune the search:
+//! linearization by *placing* one call after another. A *configuration* is a state of the search:
+//! the calls placed so far and the resulting state of the object. Answered calls are sorted by
+//! return time, and the *layer* is the index of the first one that has not been placed. An
+//! *unanswered* call got no response, so it may take effect at any time after its invocation, or
+//! never.
+//!
+//! Four rules prune the search:
 //!
 //! - A read-only operation is placed as soon as it is legal.
 //! - Among equal calls, the call that returns first is placed first, and unanswered calls last.
-//! - A configuration is a dead end if the same configuration with a subset of its unanswered calls
-//!   was a dead end.
-//! - Unanswered calls are tried last, with iterative deepening: first none, then a few before each
-//!   answered call, and finally any number.
+//! - A configuration is a dead end if an otherwise equal configuration was a dead end and had
+//!   placed only a subset of the same unanswered calls.
+//! - Unanswered calls are tried last, with iterative deepening: the first attempt allows none, the
+//!   next attempts allow a few before each answered call, and the last attempt allows any number.
 
 mod unanswered;
 mod used;
@@ -20,8 +25,8 @@ use std::rc::Rc;
 
 use self::unanswered::UnansweredPaths;
 use self::used::UsedCalls;
+use super::call_index::{CallIndex, OpEquality};
 use super::effects::UsualEffects;
-use super::layout::{CallIndex, OpEquality};
 use super::{Call, Model};
 
 /// How a search ended.
@@ -39,8 +44,8 @@ pub(super) enum SearchResult<S> {
 /// For each attempt, the maximum number of unanswered calls that may take effect in a row.
 const DEPTH_LIMITS: [usize; 4] = [0, 1, 3, usize::MAX];
 
-/// The number of frames at the top of the stack that keep their moves in memory. The search rarely
-/// backtracks further.
+/// The number of frames at the top of the search stack that keep their untried moves (successor
+/// configurations) in memory. The search rarely backtracks further.
 const RECENT_FRAMES: usize = 256;
 
 /// Searches for a linearization. Passes the number of visited configurations to `should_continue`,
@@ -69,7 +74,7 @@ pub(super) fn search<M: Model>(
             max_length,
             hit_length_limit: false,
             is_stopped: false,
-            path: Vec::new(),
+            stack: Vec::new(),
             dead_ends: BTreeMap::new(),
             frontier: (0, BTreeSet::new()),
             visited,
@@ -111,7 +116,7 @@ struct Configuration<S> {
     /// The unanswered calls that have taken effect.
     used: UsedCalls,
     /// The calls that were placed since the previous configuration, in order.
-    steps: Vec<usize>,
+    new_calls: Vec<usize>,
 }
 
 /// An entry of the search stack.
@@ -122,12 +127,13 @@ struct Frame<S> {
     /// The number of moves that were dropped to save memory. They are recomputed if the search
     /// backtracks to this frame.
     dropped_move_count: usize,
-    /// The paths through unanswered calls, which are explored after all other moves have failed.
+    /// The sequences of unanswered calls that start at `config`. This is `None` until all other
+    /// moves have failed.
     paths: Option<Box<UnansweredPaths<S>>>,
 }
 
-/// The known dead ends. The key is a layer, the placed calls and a state. The value lists each set
-/// of used unanswered calls for which the search failed from there.
+/// The known dead ends. The key is a layer, the placed calls and a state. The value has one entry
+/// for each failed search from there: the unanswered calls that had already taken effect.
 type DeadEnds<S> = BTreeMap<(u32, Vec<u32>, Rc<S>), Vec<UsedCalls>>;
 
 struct Search<'a, M: Model> {
@@ -139,13 +145,15 @@ struct Search<'a, M: Model> {
     max_length: usize,
     /// Whether the length limit cut off a sequence of unanswered calls.
     hit_length_limit: bool,
+    /// Whether `should_continue` ended this attempt.
     is_stopped: bool,
-    path: Vec<Frame<M::State>>,
+    stack: Vec<Frame<M::State>>,
     dead_ends: DeadEnds<M::State>,
     /// The highest layer reached, and the states there.
     frontier: (u32, BTreeSet<Rc<M::State>>),
+    /// The number of configurations visited, including those of earlier attempts.
     visited: usize,
-    /// The number of model steps executed for unanswered calls.
+    /// The number of times that `Model::step` produced a state for unanswered calls.
     unanswered_steps: usize,
     effects: UsualEffects<M::State>,
 }
@@ -158,18 +166,18 @@ impl<M: Model> Search<'_, M> {
             state: Rc::new(self.model.initial()),
             placed: Vec::new(),
             used: UsedCalls::default(),
-            steps: Vec::new(),
+            new_calls: Vec::new(),
         };
         let mut next = Some(self.place_reads(root));
         while let Some(next_config) = next {
             self.visited += 1;
             if next_config.layer == self.call_index.layer_count() {
                 let path = self
-                    .path
+                    .stack
                     .iter()
                     .map(|frame| &frame.config)
                     .chain([&next_config]);
-                return Some(path.flat_map(|config| &config.steps).copied().collect());
+                return Some(path.flat_map(|config| &config.new_calls).copied().collect());
             }
             if !should_continue(self.visited) {
                 self.is_stopped = true;
@@ -183,6 +191,7 @@ impl<M: Model> Search<'_, M> {
         None
     }
 
+    /// Returns the operation of the answered call with the given index in `CallIndex::answered`.
     fn op(&self, answered: u32) -> &M::Op {
         self.calls[self.call_index.answered[answered as usize]].op
     }
@@ -195,13 +204,13 @@ impl<M: Model> Search<'_, M> {
             self.frontier.1.insert(config.state.clone());
         }
         let moves = self.moves(&config);
-        self.path.push(Frame {
+        self.stack.push(Frame {
             config,
             moves,
             dropped_move_count: 0,
             paths: None,
         });
-        let old_frame = self.path.iter_mut().nth_back(RECENT_FRAMES);
+        let old_frame = self.stack.iter_mut().nth_back(RECENT_FRAMES);
         if let Some(old_frame) = old_frame.filter(|old_frame| old_frame.paths.is_none()) {
             old_frame.dropped_move_count += std::mem::take(&mut old_frame.moves).len();
         }
@@ -213,7 +222,7 @@ impl<M: Model> Search<'_, M> {
         &mut self,
         should_continue: &mut dyn FnMut(usize) -> bool,
     ) -> Option<Configuration<M::State>> {
-        while let Some(mut frame) = self.path.pop() {
+        while let Some(mut frame) = self.stack.pop() {
             if frame.dropped_move_count > 0 {
                 frame.moves = self.moves(&frame.config);
                 frame
@@ -225,7 +234,7 @@ impl<M: Model> Search<'_, M> {
                 return None;
             }
             if let Some(next) = frame.moves.pop() {
-                self.path.push(frame);
+                self.stack.push(frame);
                 return Some(next);
             }
             self.record_dead_end(frame.config);
@@ -243,7 +252,9 @@ impl<M: Model> Search<'_, M> {
                     && !self.model.step(&config.state, self.op(call)).is_empty()
                 {
                     config.placed.insert(position, call);
-                    config.steps.push(self.call_index.answered[call as usize]);
+                    config
+                        .new_calls
+                        .push(self.call_index.answered[call as usize]);
                 }
             }
             if config.placed.first() != Some(&config.layer) {
@@ -269,7 +280,7 @@ impl<M: Model> Search<'_, M> {
                 next_config.state = Rc::new(state);
                 let position = next_config.placed.partition_point(|&other| other < call);
                 next_config.placed.insert(position, call);
-                next_config.steps = vec![self.call_index.answered[call as usize]];
+                next_config.new_calls = vec![self.call_index.answered[call as usize]];
                 moves.push(self.place_reads(next_config));
             }
         }

@@ -1,6 +1,10 @@
+//! Tests the linearizability search on a register. A call is *unanswered* if it has no return time.
+//! It may then take effect at any time after its invocation, or never.
+
 use super::*;
 
 /// A register. The operation `(true, v)` writes `v`, and `(false, v)` is a read that returns `v`.
+/// The initial value is 0.
 struct Register;
 
 impl Model for Register {
@@ -71,7 +75,8 @@ fn exhausted_budget_gives_undecided_outcome() {
     assert_eq!(linearize(&Register, &calls, 10_000), Outcome::Linearizable);
 }
 
-/// With hundreds of unanswered writes, the search has hundreds of choices before each read.
+/// With hundreds of unanswered writes, the search has hundreds of choices before each read. It must
+/// still reach a verdict within the given number of search states.
 #[test]
 fn many_unanswered_calls_stay_within_budget() {
     for value_count in [4, 1000] {

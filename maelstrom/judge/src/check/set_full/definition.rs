@@ -1,11 +1,13 @@
-//! Compares the set checker with a naive implementation of its definition.
+//! Compares the set checker with a naive implementation of the definition in the parent module's
+//! documentation.
 
 use proptest::prelude::*;
 
 use super::*;
 use crate::check::tests::{deterministic, history};
 
-/// Returns the outcome and latency of `element` according to the definition.
+/// Returns the outcome and latency of `element` according to the definition, or `None` if no client
+/// tried to add the element.
 fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duration)> {
     let element = Value::from(element);
     let add = history
@@ -30,7 +32,7 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
             .filter(|(_, completion)| contains_element(completion) == present);
         matching.map(|(op, _)| *op).max_by_key(|op| op.index)
     };
-    let (present, absent) = (last_read(true), last_read(false));
+    let (last_present, last_absent) = (last_read(true), last_read(false));
     let acks = history
         .clients()
         .filter(|op| op.kind == Kind::Ok && op.f == "add" && op.value == element);
@@ -58,14 +60,14 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
         && was_known
         && final_reads().any(|(_, completion)| !contains_element(completion))
     {
-        return Some((Outcome::Lost, latency(present, known)));
+        return Some((Outcome::Lost, latency(last_present, known)));
     }
-    Some(match (known, absent) {
-        (Some(known), _) if index(present) > index(absent) => {
-            (Outcome::Stable, latency(absent, known))
+    Some(match (known, last_absent) {
+        (Some(known), _) if index(last_present) > index(last_absent) => {
+            (Outcome::Stable, latency(last_absent, known))
         }
-        (Some(known), Some(_)) if index(absent) > known.index as i64 => {
-            (Outcome::Lost, latency(present, known))
+        (Some(known), Some(_)) if index(last_absent) > known.index as i64 => {
+            (Outcome::Lost, latency(last_present, known))
         }
         _ => (Outcome::NeverRead, Duration::ZERO),
     })
@@ -73,7 +75,8 @@ fn expected_outcome(history: &History, element: i64) -> Option<(Outcome, Duratio
 
 /// Generates histories of up to five processes. In each step, a process completes its pending
 /// operation or invokes a new one. The added elements are 0, 1, 2, …, and reads return any subset
-/// of the first ten elements. All reads after a random step are final.
+/// of the first ten elements. From a randomly chosen step onward, all reads are marked as final
+/// reads.
 fn histories() -> impl Strategy<Value = History> {
     let step = (
         0..5usize,

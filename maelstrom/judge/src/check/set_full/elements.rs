@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::check::numbers::Interner;
+use crate::check::interner::Interner;
 use crate::edn::Value;
 
 /// The observations of one element. Reads are identified by the index of their invocation.
@@ -11,21 +11,21 @@ pub(super) struct Element<'h> {
     pub value: &'h Value,
     /// The invocation index of the element's first add.
     add_invocation: usize,
-    /// The index of the first completion that proved the element's existence: an acknowledged add
-    /// or a read.
+    /// The index of the first completion that proved the element's existence: an acknowledged add,
+    /// or a read that contained the element. The element is *known* from then on.
     pub known: Option<usize>,
     /// The last read that contained the element.
     pub last_present: Option<usize>,
     /// The last read that missed the element.
     pub last_absent: Option<usize>,
-    /// Whether the element was known when the final phase began, and a read in that phase missed
-    /// it.
+    /// Whether the element was known when the final phase (the reads at the end of the run) began,
+    /// and a read in that phase missed it.
     pub is_missed_at_end: bool,
     /// The highest number of copies in a single read.
     pub copies_max: usize,
     /// The completion index of the most recently processed read that contained the element.
-    /// `copies` is the number of copies in that read.
     counted_read: Option<usize>,
+    /// The number of copies in `counted_read`.
     copies: usize,
 }
 
@@ -81,9 +81,10 @@ impl<'h> Elements<'h> {
     /// Processes the reads. All adds must have been recorded first.
     ///
     /// Reads are processed in reverse invocation order. The first miss found for an element is
-    /// therefore its last miss in the history, and the element need not be visited again. Every
-    /// earlier visit is for a read that contains the element. The running time is thus linear in
-    /// the total length of all reads, even if many reads are short.
+    /// therefore its last miss in the history, and the remaining reads need not be checked for that
+    /// element. So every check of an element, except the last check, is for a read that contains
+    /// the element. The running time is thus linear in the total length of all reads, even if many
+    /// reads are short.
     pub fn process_reads(&mut self, mut reads: Vec<Read<'h>>) {
         reads.sort_by_key(|read| Reverse(read.invocation));
         let mut never_missed = ShrinkingSet::with_len(self.elements.len());
@@ -104,7 +105,8 @@ impl<'h> Elements<'h> {
         }
     }
 
-    /// Records the elements that a read contains. Ignores values whose add had not begun.
+    /// Records the elements that a read contains. Ignores values whose add had not begun when the
+    /// read completed.
     fn record_read(&mut self, read: &Read<'_>) {
         for value in read.values {
             let Some(index) = self.indices.get(value) else {
@@ -125,11 +127,11 @@ impl<'h> Elements<'h> {
         }
     }
 
-    /// Returns all elements, sorted by value. `final_phase` is the index of the first operation of
+    /// Returns all elements, sorted by value. `final_phase_start` is the index of the first operation of
     /// the final phase, if there is one.
-    pub fn into_sorted(self, final_phase: Option<usize>) -> Vec<Element<'h>> {
+    pub fn into_sorted(self, final_phase_start: Option<usize>) -> Vec<Element<'h>> {
         let mut elements = self.elements;
-        if let Some(start) = final_phase {
+        if let Some(start) = final_phase_start {
             for element in &mut elements {
                 let was_known = element.known.is_some_and(|known| known < start);
                 // Final reads come last, so checking the element's last miss is enough.

@@ -7,11 +7,12 @@ use super::elements::Element;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of values listed per group.
+/// The maximum number of values that one sentence lists.
 const MAX_LISTED: usize = 10;
 
-/// The maximum number of groups to describe. A group consists of the values that are missing on the
-/// same nodes. With 25 nodes, nearly every value may have its own group.
+/// Values that are missing on the same nodes form a group, and this is the maximum number of groups
+/// to describe. The limit is needed because in a cluster of 25 nodes, nearly every value may have
+/// its own group.
 const GROUPS_MAX: usize = 3;
 
 /// The number of node names to print if a group has many nodes.
@@ -62,7 +63,8 @@ pub(super) fn describe(
         let location = match names.len() {
             0 => "from earlier reads, but not from the last ones".to_owned(),
             n if n == read_values.len() && n > 1 => "on every node".to_owned(),
-            // Use different wording for processes, which read values but do not store them.
+            // The nodes are unknown, so the names are those of client processes. A client does not
+            // store values, so "missing on" would be the wrong wording.
             _ if names[0].starts_with("process ") => {
                 let plural = if count == 1 { "" } else { "s" };
                 let (readers, values) = (format_names(&names), format_values(&values));

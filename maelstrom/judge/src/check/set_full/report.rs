@@ -1,4 +1,8 @@
-//! Builds the results and the explanation from the outcomes of the elements.
+//! Builds the set checker's results and explanation from each element's outcome: stable, lost or
+//! never read.
+//!
+//! An element is *known* from its first acknowledgement or its first appearance in a read. Its
+//! *stable latency* is the time from then until the last read that missed it.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -100,8 +104,8 @@ fn lost_elements(history: &History, lost: &[&Element]) -> Vec<LostElement> {
 }
 
 /// Returns the sorted upper bounds on the stable latencies. A bound is the time from when an
-/// element became known until the end of one particular read: the first read invoked after the
-/// element was last missed.
+/// element became known until the end of one particular read: the first read that was invoked after
+/// the element became known and after its last miss.
 fn stable_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Duration> {
     let reads = history.pairs().filter(|(op, _)| op.f == "read");
     let reads: Vec<(usize, Duration)> = reads
@@ -112,8 +116,9 @@ fn stable_bounds(history: &History, stable: &[(Duration, &Element)]) -> Vec<Dura
         .collect();
     let bounds = stable.iter().filter_map(|(_, element)| {
         let known = element.known?;
-        let lower_bound = element.last_absent.unwrap_or(0).max(known);
-        let next = reads.partition_point(|(invocation_index, _)| *invocation_index <= lower_bound);
+        let search_start_index = element.last_absent.unwrap_or(0).max(known);
+        let next =
+            reads.partition_point(|(invocation_index, _)| *invocation_index <= search_start_index);
         let (_, completion_time) = reads.get(next)?;
         Some(completion_time.saturating_sub(history.get(known)?.time))
     });
@@ -134,7 +139,8 @@ fn stale_element(
 ) -> Option<StaleElement> {
     let mut known = history.get(element.known?)?.clone();
     if known.f == add_function {
-        // The results always use `add`, even if the workload has another name for it.
+        // The results always call this operation `add`, even if the workload calls it, say,
+        // `broadcast`.
         known.f = "add".into();
     }
     Some(StaleElement {
@@ -169,6 +175,7 @@ fn contradiction(history: &History, element: &Element) -> Contradiction {
     Contradiction::new("lost", text, evidence).about(Flaw::Lost, None, vec![value.clone()])
 }
 
+/// Explains the verdict `unknown`, which means that no element is stable or lost.
 fn explain_unknown(history: &History, add_function: &str, attempt_count: usize) -> String {
     let is_ok_read = |op: &&Operation| op.kind == Kind::Ok && op.f == "read";
     let reads = history.clients().filter(is_ok_read).count();
@@ -225,8 +232,7 @@ impl Analysis for SetAnalysis {
                 "worst-stale",
                 Value::list(self.worst_stale.iter().map(StaleElement::to_edn)),
             ),
-            // Maelstrom reports these two fields but always leaves them empty, so this checker does
-            // too.
+            // Maelstrom always leaves the next two fields empty, so this checker does too.
             ("duplicated-count", 0.into()),
             ("duplicated", Value::map([])),
         ];
@@ -237,7 +243,7 @@ impl Analysis for SetAnalysis {
         let latencies = latencies
             .into_iter()
             .filter(|(_, samples)| !samples.is_empty());
-        entries.extend(latencies.map(|(name, samples)| (name, quantiles(samples))));
+        entries.extend(latencies.map(|(name, samples)| (name, quantiles_to_edn(samples))));
         Value::map(entries)
     }
 
@@ -282,8 +288,8 @@ impl Analysis for SetAnalysis {
     }
 }
 
-fn quantiles(latencies: &[Duration]) -> Value {
-    // Maelstrom prints 0 and 1 as integers.
+fn quantiles_to_edn(latencies: &[Duration]) -> Value {
+    // The keys are the quantiles. Maelstrom prints the quantiles 0 and 1 as integers.
     let keys = [0.into(), 0.5.into(), 0.95.into(), 0.99.into(), 1.into()];
     let entries = keys.into_iter().filter_map(|key: Value| {
         let latency = quantile(latencies, key.as_number()?)?;

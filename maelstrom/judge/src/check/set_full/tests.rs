@@ -1,3 +1,7 @@
+//! Tests the set checker on small histories. Unless a line has a `:time` in nanoseconds, line *n*
+//! of a history (counting from 0) happens at *n* × 10 ms. An element is *known* from its first
+//! acknowledgement or its first appearance in a read.
+
 use super::*;
 use crate::check::tests::{history, value};
 use crate::check::{Analysis, Verdict};
@@ -87,16 +91,17 @@ fn disappearing_element_is_lost() {
     );
 }
 
-/// Checks a history with two final reads. The read that begins first misses the element, and
-/// `second` is the completion of the other read.
-fn check_final_reads(add_completion: &str, second: &str) -> SetAnalysis {
+/// Checks a history with one add and two final reads. The read that begins first misses the
+/// element. `add_completion` completes the add, and `second_read_completion` completes the second
+/// read.
+fn check_final_reads(add_completion: &str, second_read_completion: &str) -> SetAnalysis {
     analyze(&format!(
         "0 invoke add 5
          {add_completion}
          1 invoke read nil :final? true
          2 invoke read nil :final? true
          1 ok read [] :final? true
-         2 {second} :final? true"
+         2 {second_read_completion} :final? true"
     ))
 }
 
@@ -257,8 +262,9 @@ fn repeated_elements_are_reported_but_valid() {
 
 #[test]
 fn latencies_round_down_to_whole_milliseconds() {
-    // The element is known at 10 ms. The last read that misses it begins 1,999,999 ns or 1,999,998
-    // ns later, and the checker adds one nanosecond.
+    // The element is known at 10 ms. The checker measures until 1 ns after the start of the read
+    // that misses the element, so a read at 11,999,999 ns gives exactly 2 ms. A read that begins
+    // before 10 ms gives zero.
     for (time, latency) in [(11_999_999, 2), (11_999_998, 1), (9_000_000, 0)] {
         let text = format!(
             "{ACKED_ADD}1 invoke read nil :time {time}
@@ -284,9 +290,10 @@ fn add_function_name_is_configurable() {
 }
 
 #[test]
-fn long_history_with_large_reads_is_checked_quickly() {
-    // 4,000 adds, each followed by a read of all earlier elements except the newest.
-    let read: Vec<_> = (0..4000i64).map(crate::edn::Value::from).collect();
+fn long_history_with_large_reads_is_checked() {
+    // 4,000 adds, each followed by a read that contains every element except the one just added.
+    // Only the last element is therefore lost.
+    let elements: Vec<_> = (0..4000i64).map(crate::edn::Value::from).collect();
     let mut history = History::default();
     let template = crate::check::tests::operation("0 invoke read nil");
     let entry = |kind, f: &'static str, value| {
@@ -298,7 +305,7 @@ fn long_history_with_large_reads_is_checked_quickly() {
         history.push(entry(Kind::Invoke, "add", n.into()));
         history.push(entry(Kind::Ok, "add", n.into()));
         history.push(entry(Kind::Invoke, "read", Value::Nil));
-        history.push(entry(Kind::Ok, "read", Value::Vector(read[..n].into())));
+        history.push(entry(Kind::Ok, "read", Value::Vector(elements[..n].into())));
     }
     let analysis = check(&history, "add");
     assert_eq!((analysis.stable_count, analysis.lost.len()), (3999, 1));

@@ -43,6 +43,8 @@ impl Anomalies {
         }
     }
 
+    /// Returns the *disputed* keys: those for which an anomaly makes the order of writes (the
+    /// version order) uncertain.
     fn disputed_keys(&self) -> BTreeSet<Value> {
         let examples = self
             .0
@@ -57,6 +59,7 @@ impl Anomalies {
 /// The consistency models that a history is checked against.
 pub struct RequestedModels {
     forbidden: BTreeSet<Anomaly>,
+    /// The first requested name that is not a known model.
     unknown_name: Option<String>,
 }
 
@@ -91,8 +94,9 @@ impl RequestedModels {
         self.forbidden.contains(&Anomaly::Cycle(stale))
     }
 
-    /// Returns the strongest order (data, process or real-time) that a forbidden cycle can involve.
-    /// Searching with a stronger order would only add irrelevant edges.
+    /// Returns the strongest kind of edge that a forbidden cycle can involve. From weakest to
+    /// strongest, the kinds are data dependencies, process order and real-time order. Searching
+    /// with a stronger kind would only add irrelevant edges.
     fn strongest_order(&self) -> Order {
         let order = |anomaly: &Anomaly| match anomaly {
             Anomaly::Cycle(class) => class.order,
@@ -159,12 +163,15 @@ pub fn find_cycles<'h>(
 #[non_exhaustive]
 pub struct TxnAnalysis {
     data_type: DataType,
+    /// The reason why the checker could not reach a verdict, if any.
     failure: Option<CheckerError>,
     detected: Anomalies,
-    /// The detected anomalies that affect the verdict.
+    /// The detected anomalies that affect the verdict: those that the requested models forbid, and
+    /// `EmptyTransactionGraph`.
     reported: BTreeSet<Anomaly>,
     /// The keys whose version order is uncertain, because reads disagree about it or an update was
-    /// lost. Cycles that rely on the order of such a key are not independent evidence.
+    /// lost. A cycle through such a key may only be a symptom of that other anomaly, so
+    /// explanations prefer other cycles.
     disputed_keys: BTreeSet<Value>,
     boundary: Boundary,
     /// The verdict for a history in which no transaction depends on another.
@@ -251,8 +258,8 @@ impl TxnAnalysis {
         example.map_or(&[], |example| &example.cycle)
     }
 
-    /// Returns the name and shortest cycle of each reported anomaly. Omits cycles that rely on a
-    /// key whose version order is disputed.
+    /// Returns the name and shortest cycle of each reported anomaly. Omits cycles through a
+    /// disputed key, which is a key whose order of writes is uncertain because of another anomaly.
     pub fn cycles(&self) -> Vec<(&'static str, &[Dependency])> {
         let cycles = self.reported.iter().filter_map(|anomaly| {
             let examples = self.detected.0[anomaly].examples.iter();
@@ -265,20 +272,21 @@ impl TxnAnalysis {
         cycles.collect()
     }
 
-    /// Returns the example with the shortest text, and prefers examples that do not rely on a
-    /// disputed order.
+    /// Returns the undisputed example with the shortest text, or the shortest example if all are
+    /// disputed.
     fn smallest_example<'f>(&self, occurrences: &'f Occurrences) -> Option<&'f Example> {
         let examples = occurrences.examples.iter();
         examples.min_by_key(|example| (!self.is_undisputed(example), example.text.len()))
     }
 
+    /// Returns whether an example's cycle, if it has one, avoids all disputed keys.
     fn is_undisputed(&self, example: &Example) -> bool {
         let mut keys = example.cycle.iter().filter_map(|link| link.key.as_ref());
         keys.all(|key| !self.disputed_keys.contains(key))
     }
 
     /// Returns the anomalies to explain: all anomalies if the checker itself failed, and otherwise
-    /// only the reported ones.
+    /// only the reported ones. Anomalies with only disputed examples come last.
     fn anomalies_to_explain(&self) -> Vec<Anomaly> {
         let mut anomalies_to_explain: Vec<Anomaly> = match self.failure {
             Some(_) => self.detected.0.keys().copied().collect(),
@@ -288,12 +296,12 @@ impl TxnAnalysis {
         if self.failure.is_some() || anomalies_to_explain.len() > 1 {
             anomalies_to_explain.retain(|anomaly| *anomaly != Anomaly::EmptyTransactionGraph);
         }
-        anomalies_to_explain.sort_by_key(|anomaly| self.is_disputed(anomaly));
+        anomalies_to_explain.sort_by_key(|anomaly| self.has_only_disputed_examples(anomaly));
         anomalies_to_explain
     }
 
-    /// Returns whether every example of an anomaly relies on a disputed order.
-    fn is_disputed(&self, anomaly: &Anomaly) -> bool {
+    /// Returns whether every example of an anomaly is a cycle through a disputed key.
+    fn has_only_disputed_examples(&self, anomaly: &Anomaly) -> bool {
         let mut examples = self.detected.0[anomaly].examples.iter();
         !examples.any(|example| self.is_undisputed(example))
     }
@@ -338,8 +346,8 @@ fn sorted_names<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Vec<&'s
 }
 
 impl Analysis for TxnAnalysis {
-    /// Returns `true` if the reads of a key are consistent but contain an element that was never
-    /// appended. Maelstrom's search for dirty updates crashes on such an element.
+    /// Returns whether Maelstrom would crash on this history. That happens if all reads of a list
+    /// agree on its order, but the list contains an element that no transaction appended.
     fn aborts_run(&self) -> bool {
         self.failure.as_ref().is_some_and(|failure| failure.fatal)
     }
@@ -424,8 +432,8 @@ impl Analysis for TxnAnalysis {
         }
         let anomalies_to_explain = self.anomalies_to_explain();
         let failure = self.failure.iter().map(|failure| failure.message.clone());
-        let undisputed_count =
-            anomalies_to_explain.partition_point(|anomaly| !self.is_disputed(anomaly));
+        let undisputed_count = anomalies_to_explain
+            .partition_point(|anomaly| !self.has_only_disputed_examples(anomaly));
         let explained_count = undisputed_count.clamp(1, EXPLAINED_MAX);
         let examples = anomalies_to_explain.iter().take(explained_count);
         let examples = examples.map(|anomaly| self.describe(*anomaly).text);

@@ -2,7 +2,8 @@
 
 use crate::check::Flaw;
 
-/// The shape of a dependency cycle, classified by its anti-dependencies (`rw`).
+/// The shape of a dependency cycle, classified by its anti-dependencies. In an anti-dependency
+/// (`rw`), one transaction overwrites a version that another transaction read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Shape {
     /// Only write dependencies: dirty writes.
@@ -28,12 +29,13 @@ pub enum Order {
     Realtime,
 }
 
-/// The class of a cycle.
+/// The class of a cycle, such as `G-single-realtime`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Class {
     /// The arrangement of the cycle's anti-dependencies.
     pub shape: Shape,
-    /// The strongest kind of ordering edge in the cycle.
+    /// The strongest kind of ordering edge in the cycle. `Data` is the weakest, and `Realtime` is
+    /// the strongest.
     pub order: Order,
 }
 
@@ -57,9 +59,10 @@ impl Class {
     /// Returns whether every model that forbids `other` also forbids this class. If so, it is
     /// redundant to report a cycle of `other` in addition to a cycle of this class.
     ///
-    /// A `G0` is also a `G1c`. A `G-single` is also a `G-nonadjacent`, which is also a `G2`.
-    /// Circular information flow implies nothing about anti-dependencies. A cycle of data
-    /// dependencies remains a cycle when process or real-time order is added.
+    /// A `G0` implies a `G1c`. A `G-single` implies a `G-nonadjacent`, which implies a `G2`. But
+    /// neither `G0` nor `G1c` implies one of the three shapes with anti-dependencies. A class also
+    /// implies the same shape with a stronger order, because adding process or real-time edges
+    /// never removes a cycle.
     pub fn implies(self, other: Class) -> bool {
         let is_information_flow = |shape| matches!(shape, Shape::G0 | Shape::G1c);
         self.order <= other.order
@@ -73,7 +76,7 @@ impl Class {
 pub enum Anomaly {
     /// A read returned a list that contains an element more than once.
     DuplicateElements,
-    /// The version order of a register has a cycle.
+    /// The inferred order of a register's values (its version order) has a cycle.
     CyclicVersions,
     /// Two reads of one key returned different lists, and neither list is a prefix of the other.
     IncompatibleOrder,

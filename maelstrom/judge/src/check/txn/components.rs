@@ -1,8 +1,8 @@
 //! Finds strongly connected components: the parts of a graph in which every node can reach every
 //! other node. Every cycle lies within one component.
 //!
-//! [`cyclic_components`] handles the graph of a whole history, which may be large. [`Components`] handles any
-//! small graph.
+//! [`cyclic_components`] takes the transaction dependency graph of a whole history, which may be
+//! large. [`Components`] takes any small graph as a list of edges.
 
 use super::graph::{Graph, Node};
 use super::order::RealTime;
@@ -12,8 +12,10 @@ use super::order::RealTime;
 /// sorted by their first transaction.
 pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
     let node_count = graph.node_count();
-    // The vertices are the transactions, followed by the auxiliary nodes of the real-time order
-    // (see `RealTime::moment_count`).
+    // The vertices are the transactions, followed by one *moment* per committed transaction. A
+    // moment stands for that transaction's completion, and has edges from the transaction and from
+    // the previous moment. Each transaction has an edge from the last moment before it began. These
+    // few edges imply the whole real-time order.
     let predecessor = |vertex: usize, edge_index: usize| match vertex.checked_sub(node_count) {
         Some(moment) => match edge_index {
             0 => Some(time.ended_at(moment)),
@@ -45,7 +47,7 @@ pub fn cyclic_components(graph: &Graph, time: &RealTime) -> Vec<Vec<Node>> {
 }
 
 /// Yields the strongly connected components of a graph in topological order. `predecessor(node, i)`
-/// returns the source of the node's `i`th incoming edge.
+/// returns the source of the node's `i`th incoming edge, or `None` if the node has no more edges.
 ///
 /// This is Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972) on the
 /// reversed edges, with an explicit stack instead of recursion.
@@ -92,7 +94,7 @@ fn for_each_component(
             }
             if lowlink[node] == preorder[node] {
                 let start = stack.iter().rposition(|&other| other == node);
-                let start = start.expect("the node is open");
+                let start = start.expect("the node is on the stack");
                 stack[start..]
                     .iter()
                     .for_each(|&node| preorder[node] = DONE);
@@ -106,9 +108,9 @@ fn for_each_component(
 /// The strongly connected components of a graph.
 #[derive(Default)]
 pub struct Components {
-    /// The component number of each node. Edges never lead to a component with a lower number. If
-    /// the nodes are numbered chronologically, the components are also in chronological order
-    /// wherever the edges allow it.
+    /// The component number of each node. Edges never lead to a component with a lower number.
+    /// Wherever the edges allow it, the components keep the order of the node numbers. So if the
+    /// nodes are in chronological order, the components are also roughly in chronological order.
     pub component_of: Vec<usize>,
     /// The nodes of each component, in ascending order.
     pub members: Vec<Vec<Node>>,
@@ -116,10 +118,10 @@ pub struct Components {
 
 impl Components {
     /// Computes the components of the graph with the given edges.
-    pub fn from_edges(node_count: usize, links: impl Iterator<Item = (Node, Node)>) -> Components {
-        let mut links_to = vec![Vec::new(); node_count];
-        links.for_each(|(first, second)| links_to[second].push(first));
-        let predecessor = |node: Node, link: usize| links_to[node].get(link).copied();
+    pub fn from_edges(node_count: usize, edges: impl Iterator<Item = (Node, Node)>) -> Components {
+        let mut sources = vec![Vec::new(); node_count];
+        edges.for_each(|(first, second)| sources[second].push(first));
+        let predecessor = |node: Node, edge_index: usize| sources[node].get(edge_index).copied();
         let (mut component_of, mut members) = (vec![0; node_count], Vec::new());
         for_each_component(node_count, predecessor, |component| {
             component

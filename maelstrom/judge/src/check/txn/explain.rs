@@ -1,4 +1,5 @@
-//! Formats anomalies as text and as EDN, including the reason for each edge of a cycle.
+//! Formats transactional anomalies as text and as EDN, including the reason for each edge of a
+//! dependency cycle. A *version* is a value of a register, or the last element of a list.
 
 use std::time::Duration;
 
@@ -59,8 +60,9 @@ impl Example {
         }
     }
 
-    /// Creates an example of an anomalous read. `value` is the formatted result of the read, and
-    /// `contradicted_fact` describes the fact that the read contradicts.
+    /// Creates an example of an anomalous read. `value` is the formatted result of the read,
+    /// `extra_fields` are added to the EDN, and `contradicted_fact` describes the fact that the
+    /// read contradicts.
     pub fn for_read(
         txns: &Transactions<'_>,
         txn: &Transaction<'_>,
@@ -120,8 +122,8 @@ pub struct Dependency {
     pub version: Option<Value>,
     /// The version that the second transaction wrote, or `None` if it only read the key.
     pub next: Option<Value>,
-    /// The positions of the relevant micro-operations in the first and second transaction, or
-    /// `None` for process and real-time order.
+    /// The positions of the two steps (micro-operations) that cause the dependency, in the first
+    /// and the second transaction. This is `None` for process and real-time order.
     pub steps: Option<(usize, usize)>,
     /// A human-readable reason for the dependency. It refers to the transactions of the cycle as
     /// `T1`, `T2` and so on.
@@ -150,10 +152,10 @@ impl<'h> Explainer<'_, 'h> {
         });
         let mut lines: Vec<String> = txn_lines.collect();
         let length = cycle.nodes.len();
-        let (mut dependencies, mut steps) = (Vec::new(), Vec::new());
+        let (mut dependencies, mut edges_edn) = (Vec::new(), Vec::new());
         for first in 0..length {
             let second = (first + 1) % length;
-            let (dependency, step) = self.explain_edge(cycle, first, second);
+            let (dependency, edge_edn) = self.explain_edge(cycle, first, second);
             let order = format!("T{} < T{} because", first + 1, second + 1);
             let reason = &dependency.reason;
             lines.push(match second {
@@ -161,7 +163,7 @@ impl<'h> Explainer<'_, 'h> {
                 _ => format!("{order} {reason};"),
             });
             dependencies.push(dependency);
-            steps.push(step);
+            edges_edn.push(edge_edn);
         }
         let first_operation = operations.clone().take(1);
         let cycle_edn = operations
@@ -171,7 +173,7 @@ impl<'h> Explainer<'_, 'h> {
         let name = Anomaly::Cycle(cycle.class).name();
         let edn = Value::map([
             ("cycle", Value::vector(cycle_edn)),
-            ("steps", Value::list(steps)),
+            ("steps", Value::list(edges_edn)),
             ("type", Value::keyword(name)),
         ]);
         let operations = operations.map(|op| op.index).collect();
@@ -182,7 +184,7 @@ impl<'h> Explainer<'_, 'h> {
     }
 
     /// Returns the dependency between two adjacent transactions of a cycle, both as a struct and as
-    /// EDN.
+    /// EDN. `first` and `second` are positions in the cycle.
     fn explain_edge(&self, cycle: &Cycle, first: usize, second: usize) -> (Dependency, Value) {
         let relation = cycle.relations[first];
         let [a, b] = [first, second].map(|position| format!("T{}", position + 1));
@@ -198,12 +200,12 @@ impl<'h> Explainer<'_, 'h> {
             steps: None,
             reason: String::new(),
         };
-        let mut step = vec![("type", Value::keyword(relation.name()))];
+        let mut edn_entries = vec![("type", Value::keyword(relation.name()))];
         match relation {
             Relation::Process => {
                 let process = second_txn.operation.process;
                 dependency.reason = format!("process {process} did {a} before {b}");
-                step.push(("process", process.to_edn()));
+                edn_entries.push(("process", process.to_edn()));
             }
             Relation::Realtime => {
                 let (end, start) = (first_txn.operation, second_txn.start_entry());
@@ -213,7 +215,7 @@ impl<'h> Explainer<'_, 'h> {
                     }
                     None => format!("{a} had ended before {b} began"),
                 };
-                step.extend([("a'", end.to_edn()), ("b", start.to_edn())]);
+                edn_entries.extend([("a'", end.to_edn()), ("b", start.to_edn())]);
             }
             Relation::Ww | Relation::Wr | Relation::Rw => {
                 let link = self.find_link(first, second, relation);
@@ -224,19 +226,19 @@ impl<'h> Explainer<'_, 'h> {
                 dependency.version = version.clone().filter(|version| !version.is_nil());
                 dependency.next = link.next.cloned();
                 dependency.steps = Some((link.first.step(), link.second.step()));
-                step.extend([
+                edn_entries.extend([
                     ("key", key.clone()),
                     ("value", version.unwrap_or(self.data_type.initial_version())),
                     ("a-mop-index", link.first.step().into()),
                     ("b-mop-index", link.second.step().into()),
                 ]);
-                step.extend(link.next.map(|next| ("value'", next.clone())));
+                edn_entries.extend(link.next.map(|next| ("value'", next.clone())));
             }
         }
-        (dependency, Value::map(step))
+        (dependency, Value::map(edn_entries))
     }
 
-    /// Returns the link between two transactions, with its evidence.
+    /// Returns the data dependency (link) between two transactions, with its key and versions.
     fn find_link(&self, first: Node, second: Node, relation: Relation) -> Link<'h> {
         let mut matching_link = None;
         self.dependencies.links_to(second, &mut |link| {
@@ -247,6 +249,8 @@ impl<'h> Explainer<'_, 'h> {
         matching_link.expect("every link of the graph has evidence")
     }
 
+    /// Explains a data dependency. `a` and `b` are the labels of the two transactions, such as
+    /// `T1`.
     fn format_reason(&self, a: &str, b: &str, link: &Link<'h>) -> String {
         let key = self.txns.keys[link.key as usize];
         // `next` is missing only for read dependencies, whose reasons do not use it.

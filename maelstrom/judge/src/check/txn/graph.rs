@@ -1,11 +1,12 @@
 //! The dependency graph. Its nodes are transactions, and each edge (a *link*) means that one
 //! transaction must precede another.
 //!
-//! Inferring dependencies is separate from searching them. The list and register checkers [yield
-//! links](Dependencies), each with its evidence. The [`Graph`] stores only the relation of each
-//! link, because the search needs nothing else. The evidence is recomputed for the few links of a
-//! reported cycle, so every reported link has a reason. The [real-time order](super::order) is not
-//! stored in the graph, because it would need too many links.
+//! Inferring dependencies is separate from searching them. The list and register checkers
+//! [yield](Dependencies) each link as a `Link`, which includes the evidence: the key, the versions
+//! and the micro-operations. The [`Graph`] stores only a `PackedLink`, which has the kind of
+//! dependency (the *relation*), because the search needs nothing else. The evidence is recomputed
+//! for the few links of a reported cycle. The [real-time order](super::order) is not stored in the
+//! graph, because it would need too many links.
 //!
 //! Two transactions are often related in several ways. For example, the second may overwrite a
 //! value that the first one read, and also begin after the first one ended. Each relation can be
@@ -93,8 +94,8 @@ impl Relations {
     }
 }
 
-/// A reference to one micro-operation (step) of a transaction. It is compact because a long history
-/// has millions of them.
+/// A reference to one micro-operation (a read or write, also called a *step*) of a transaction. It
+/// is compact because a long history has millions of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Access {
     node: u32,
@@ -134,7 +135,8 @@ pub struct Link<'h> {
     pub key: Key,
     /// The version that the first transaction wrote or read, or `None` for the initial version.
     pub version: Option<&'h Value>,
-    /// The next version, which the second transaction wrote, or `None` for a read dependency.
+    /// The version that the second transaction wrote over `version`. It is `None` for a read
+    /// dependency, in which the second transaction only read the key.
     pub next: Option<&'h Value>,
 }
 
@@ -149,9 +151,9 @@ pub trait Dependencies<'h> {
 /// links, so each is packed into four bytes: the source transaction (below 2^27) in the high bits,
 /// and one low bit per relation.
 #[derive(Clone, Copy, Debug)]
-pub struct Edge(u32);
+pub struct PackedLink(u32);
 
-impl Edge {
+impl PackedLink {
     const RELATION_BITS: u32 = Relation::ALL.len() as u32;
 
     /// Returns the source of the link: the transaction that must come first.
@@ -171,7 +173,7 @@ pub struct Graph {
     /// The offset in `links` of each node's incoming links, followed by the total number of links.
     starts: Vec<u32>,
     /// The incoming links of all nodes. Several links may connect the same two transactions.
-    links: Vec<Edge>,
+    links: Vec<PackedLink>,
 }
 
 impl Graph {
@@ -182,7 +184,7 @@ impl Graph {
         mut links_to: impl FnMut(Node, &mut dyn FnMut(Node, Relation)),
     ) -> Graph {
         assert!(
-            node_count < 1 << (u32::BITS - Edge::RELATION_BITS),
+            node_count < 1 << (u32::BITS - PackedLink::RELATION_BITS),
             "a history has fewer than 2^27 transactions"
         );
         let (mut starts, mut links) = (Vec::with_capacity(node_count + 1), Vec::new());
@@ -191,7 +193,9 @@ impl Graph {
             links_to(second, &mut |first, relation| {
                 if first != second {
                     let relation = u32::from(Relations::of(&[relation]).0);
-                    links.push(Edge((first as u32) << Edge::RELATION_BITS | relation));
+                    links.push(PackedLink(
+                        (first as u32) << PackedLink::RELATION_BITS | relation,
+                    ));
                 }
             });
         }
@@ -210,7 +214,7 @@ impl Graph {
     }
 
     /// Returns the incoming links of a transaction.
-    pub fn links_to(&self, second: Node) -> &[Edge] {
+    pub fn links_to(&self, second: Node) -> &[PackedLink] {
         &self.links[self.starts[second] as usize..self.starts[second + 1] as usize]
     }
 }

@@ -1,8 +1,8 @@
 //! Checks transactions that append unique elements to lists and read entire lists.
 //!
 //! Lists are ideal for a checker, because each read reveals the order in which its elements were
-//! appended. The longest read of a key therefore determines the key's version order, from which all
-//! kinds of dependencies follow.
+//! appended. The longest read of a key therefore determines the key's *version order* (the sequence
+//! of states that its list went through), from which all kinds of dependencies follow.
 
 mod reads;
 #[cfg(test)]
@@ -21,10 +21,14 @@ use versions::{Versions, as_list};
 /// Checks the `txn` operations of a history against consistency models. The model names are the
 /// same as for Maelstrom's `--consistency-models` option.
 ///
-/// The verdict is unknown if a model name is not recognized, if a read returns something other than
-/// a list, if the transactions share no key, or if an element was appended twice to one list. It is
-/// also unknown if the reads of a key are consistent but contain an element that was never
-/// appended.
+/// The verdict is unknown in these cases:
+///
+/// - A model name is not recognized.
+/// - A read returns something other than a list.
+/// - No transaction depends on another.
+/// - An element was appended twice to one list.
+/// - All reads of a list agree on its order, but the list contains an element that no transaction
+///   appended.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     let requested = RequestedModels::from_names(models);
     let mut anomalies = Anomalies::default();
@@ -60,7 +64,7 @@ struct Lists<'a, 'h> {
 }
 
 impl Lists<'_, '_> {
-    /// Returns `append` unless its transaction failed.
+    /// Returns `append`, or `None` if its transaction failed.
     fn unless_failed(&self, append: Option<Access>) -> Option<Access> {
         append.filter(|append| !self.txns.all[append.node()].is_failed())
     }
@@ -75,7 +79,7 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
         // An append depends on the previous append, and on every read that returned the version
         // just before this append.
         for (step, append) in txn.writes() {
-            let (second, key) = (Access::new(node, step), self.versions.key(append.key));
+            let (second, list) = (Access::new(node, step), self.versions.key(append.key));
             let length = self.versions.length(second);
             let length = length.expect("every append has a position");
             let mut add_link = |relation, first| {
@@ -84,14 +88,14 @@ impl<'h> Dependencies<'h> for Lists<'_, 'h> {
                     first,
                     second,
                     key: append.key,
-                    version: length.checked_sub(1).map(|last| &key.elements[last]),
+                    version: length.checked_sub(1).map(|last| &list.elements[last]),
                     next: Some(append.value),
                 });
             };
-            if let Some(writer) = self.unless_failed(key.last_writer(length)) {
+            if let Some(writer) = self.unless_failed(list.last_writer(length)) {
                 add_link(Relation::Ww, writer);
             }
-            key.readers_at(length)
+            list.readers_at(length)
                 .for_each(|reader| add_link(Relation::Rw, reader));
         }
         // A read depends on the append of its last element.

@@ -1,5 +1,5 @@
-//! Finds lost updates: several transactions that read the same version of a key and then each wrote
-//! the key.
+//! Finds lost updates: several transactions that read the same version (value) of a key and then
+//! each wrote the key.
 
 use super::analysis::Anomalies;
 use super::anomaly::Anomaly;
@@ -14,8 +14,8 @@ use crate::history::Operation;
 #[derive(Clone, Copy)]
 struct Update<'h> {
     key: Key,
-    /// The length of a list, or 0 for other values. Comparing lengths distinguishes most versions
-    /// cheaply.
+    /// The length of `version` if it is a list, or 0 otherwise. Comparing lengths distinguishes
+    /// most versions cheaply.
     length: u32,
     version: &'h Value,
     node: Node,
@@ -28,7 +28,8 @@ struct Update<'h> {
 pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) {
     let mut updates: Vec<Update<'_>> = Vec::new();
     // For each key, the latest transaction that read the key, and the version that this transaction
-    // read first. The version is cleared when that transaction writes the key.
+    // read first. The version is cleared when that transaction writes the key, so that further
+    // writes do not count again.
     let mut first_reads: Vec<Option<(Node, Option<&Value>)>> = vec![None; txns.keys.len()];
     for (node, txn) in txns.committed() {
         for micro_op in &txn.micro_ops {

@@ -7,19 +7,21 @@
 //! Experimental Observations" (VLDB 2020), and the cycle classes are from Adya, "Weak Consistency"
 //! (1999).
 //!
-//! - [`list_append`] and [`rw_register`] infer the version order, find the non-cycle anomalies, and
-//!   yield the dependencies. Module `graph` stores them.
-//! - Module `order` provides the real-time order, for the models that require it.
+//! - [`list_append`] and [`rw_register`] infer the *version order* (the order in which each key's
+//!   values were written), find the anomalies that are not cycles, and yield the dependencies.
+//!   Module `graph` stores the dependencies.
+//! - Module `order` provides the real-time order, for the consistency models that require it.
 //! - Module `components` finds the strongly connected components, and module `search` finds the
 //!   cycles of each class in them.
 //! - Module `explain` gives the reason for each edge of a cycle.
 //! - Module `model` defines the anomalies that each consistency model forbids, and module
 //!   `analysis` derives the verdict.
 //!
-//! Verdicts, anomalies and models match Maelstrom, which uses Elle. However, Elle limits its cycle
-//! search to one second per component, and explains each edge by a single relation even if several
-//! apply. The search here is complete and considers all relations, so it may report a more severe
-//! class. It also classifies every cycle, whereas Elle sometimes reports only that a cycle exists.
+//! Verdicts, anomalies and models match Maelstrom, which uses Elle, except in how cycles are
+//! classified. Elle limits its cycle search to one second per component, and explains each edge by
+//! a single relation even if several apply. The search here has no time limit and considers all
+//! relations, so it may report a more severe class. It also classifies every cycle, whereas Elle
+//! sometimes reports only that a cycle exists.
 
 mod analysis;
 pub(crate) mod anomaly;

@@ -45,8 +45,11 @@ const fn cycle(shape: Shape, order: Order) -> Anomaly {
     Cycle(Class { shape, order })
 }
 
-/// Every model, weakest first. The models at the end are recognized, but this checker does not
-/// enforce them. They apply to single operations, or rely on orders that cannot be inferred from
+/// Every model, weakest first. Each row has the name, the aliases, the implied models and the
+/// forbidden anomalies.
+///
+/// The models in the last group, from `view-serializable` on, are accepted as names but forbid
+/// nothing here. They apply to single operations, or rely on orders that cannot be inferred from
 /// the dependencies between transactions.
 #[rustfmt::skip]
 static MODELS: &[Model] = &[
@@ -160,7 +163,8 @@ impl Model {
     }
 }
 
-/// The models that a run violates.
+/// The models that a run violates. The weakest of them form the boundary between the models that
+/// the run satisfies and those that it does not. The field names are Elle's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Boundary {
     /// The weakest violated models.

@@ -3,8 +3,9 @@
 
 use super::graph::Node;
 
-/// The real-time order of a history. There are far too many ordered pairs to list, so only one
-/// count per transaction is stored.
+/// The real-time order of a history. There are far too many ordered pairs to list. But the
+/// predecessors of a transaction are always a prefix of `completed`, so it is enough to store the
+/// length of that prefix.
 #[derive(Clone, Debug, Default)]
 pub struct RealTime {
     /// The committed transactions, in completion order.
@@ -33,15 +34,15 @@ impl RealTime {
         self.predecessor_counts.iter().all(|count| *count == 0)
     }
 
-    /// Returns the number of moments. A *moment* is an auxiliary graph node that represents the
-    /// completion of one transaction. It has incoming edges from that transaction and from the
-    /// previous moment. Moments connect each transaction to all its predecessors with only a few
-    /// links.
+    /// Returns the number of moments. A *moment* is an auxiliary node of the dependency graph that
+    /// represents the completion of one transaction. It has incoming edges from that transaction
+    /// and from the previous moment. A transaction then needs only one incoming edge, from the last
+    /// moment before it began, to be reachable from all its predecessors.
     pub fn moment_count(&self) -> usize {
         self.completed.len()
     }
 
-    /// Returns the last moment before a transaction began.
+    /// Returns the last moment before a transaction began, or `None` if there is none.
     pub fn moment_before(&self, node: Node) -> Option<usize> {
         (*self.predecessor_counts.get(node)? as usize).checked_sub(1)
     }
@@ -68,12 +69,13 @@ impl RealTime {
 }
 
 /// Yields pairs of indices into `spans` such that the first span ended before the second began. A
-/// span without an end precedes nothing.
+/// *span* is a start time and an optional end time. A span without an end precedes nothing.
 ///
-/// Pairs that follow by transitivity are omitted. The frontier holds the latest completed spans:
-/// those that do not precede any other completed span. A new span directly follows the spans in the
-/// frontier, and replaces them once it ends. A span therefore has at most as many direct
-/// predecessors as there are clients.
+/// Pairs that follow by transitivity are omitted. To find the remaining pairs, the function goes
+/// through the events in time order and keeps a *frontier*: the completed spans that do not precede
+/// any other completed span. A span directly follows the spans that are in the frontier when it
+/// begins. When it ends, it replaces those spans in the frontier. The spans in the frontier all
+/// overlap, so a span has at most as many direct predecessors as there are concurrent clients.
 pub fn for_each_successor(
     spans: &[(usize, Option<usize>)],
     mut yield_pair: impl FnMut(usize, usize),

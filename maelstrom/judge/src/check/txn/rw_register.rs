@@ -1,9 +1,10 @@
 //! Checks transactions that read registers and write unique values to them.
 //!
-//! A write erases a register's previous value, so little is known about the version order. The
-//! initial version comes first, and if a transaction reads one version and writes another, the
-//! version read precedes the version written. Write dependencies are visible only through such
-//! reads, so a history of registers reveals less than a history of [lists](super::list_append).
+//! A write erases a register's previous value, so little is known about the *version order*: the
+//! order in which the register's values (versions) were written. Only two rules apply. The initial
+//! version comes first. If a transaction reads one version and writes another, the version read
+//! precedes the version written. Write dependencies are visible only through such reads, so a
+//! history of registers reveals less than a history of [lists](super::list_append).
 
 mod reads;
 mod recency;
@@ -25,13 +26,13 @@ use versions::{Versions, external_reads, external_writes};
 /// same as for Maelstrom's `--consistency-models` option.
 ///
 /// The verdict is unknown if a model name is not recognized, if a value that was read has several
-/// writers, or if the transactions share no key.
+/// writers, or if no transaction depends on another.
 pub fn check(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, false)
 }
 
-/// Like [`check`], but also infers the version order from real time if the models forbid stale
-/// reads. Maelstrom's checker does not do this, so it finds fewer anomalies.
+/// Like [`check`], but if the models forbid stale reads, also uses real time to order versions.
+/// Maelstrom's checker never does this, so it finds fewer anomalies than this function.
 pub fn check_in_real_time(history: &History, models: &[String]) -> TxnAnalysis {
     check_with(history, models, true)
 }
@@ -39,13 +40,13 @@ pub fn check_in_real_time(history: &History, models: &[String]) -> TxnAnalysis {
 fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnAnalysis {
     let requested = RequestedModels::from_names(models);
     let mut anomalies = Anomalies::default();
-    let mut unwritten_remark = None;
+    let mut unwritten_value_remark = None;
     let failure = match Transactions::parse(history, "w") {
         Ok(txns) => {
             let use_real_time =
                 use_real_time && requested.forbids_stale_reads() && txns.has_invocations();
             let versions = Versions::infer(&txns, use_real_time, &mut anomalies);
-            unwritten_remark = reads::find(&txns, &mut anomalies);
+            unwritten_value_remark = reads::find(&txns, &mut anomalies);
             lost_update::find(&txns, &mut anomalies);
             let registers = Registers {
                 txns: &txns,
@@ -65,7 +66,7 @@ fn check_with(history: &History, models: &[String], use_real_time: bool) -> TxnA
         Err(error) => Some(CheckerError::new(error)),
     };
     TxnAnalysis::new(DataType::Register, &requested, anomalies, failure)
-        .with_remark(unwritten_remark)
+        .with_remark(unwritten_value_remark)
 }
 
 /// Infers dependencies from registers.

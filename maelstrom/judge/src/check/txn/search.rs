@@ -1,23 +1,30 @@
 //! Searches the dependency graph for a short cycle of each class of anomaly.
 //!
+//! A *link* is an edge between two transactions. It has one or more *relations*: write dependency
+//! (`ww`), read dependency (`wr`), anti-dependency (`rw`), process order or real-time order.
+//!
 //! The search handles one strongly connected component at a time, starting with the most severe
 //! class. It skips a class that is [implied](Class::implies) by a cycle that it has already found.
-//! Whether a component has a cycle of some class is decided exactly, using reachability and the
-//! components of a subgraph or product graph. No class is missed because of a time limit. Only the
-//! effort spent on finding a *shorter* example is limited.
+//! It decides whether a component has a cycle of some class by reachability, and by the components
+//! of a subgraph or product graph. No class is missed because of a time limit. Only the effort
+//! spent on finding a *shorter* example is limited.
 //!
-//! If two transactions are related in several ways, a cycle gets the most severe class that those
-//! relations allow. A link counts as an anti-dependency only if no other relation explains it. The
-//! classes of a cycle also depend on which orders are considered. Two transactions that each
-//! overwrite a value read by the other form a `G2`. If one ended before the other began, they also
-//! form a `G-single-realtime`.
+//! If a link has several relations, a cycle gets the most severe class that those relations allow.
+//! So a link counts as an anti-dependency only if it has no other relation that the class may use.
+//! One cycle can therefore have different classes with and without real-time order. For example,
+//! two transactions that each overwrite a value read by the other form a `G2`. If one ended before
+//! the other began, they also form a `G-single-realtime`.
 //!
-//! - `G0`, `G1c`, `G2`: take the subgraph of links that the class allows. A link of the required
-//!   kind lies on a cycle if and only if both its ends are in the same component of that subgraph.
+//! Each class is found as follows:
+//!
+//! - `G0`, `G1c`, `G2`: take the subgraph of links that the class allows. The cycle must contain a
+//!   certain kind of link, such as an anti-dependency for `G2`. Such a link lies on a cycle if and
+//!   only if both its ends are in the same component of that subgraph.
 //! - `G-single`: an anti-dependency lies on a cycle without other anti-dependencies if and only if
 //!   its target reaches its source through other kinds of links.
 //! - `G-nonadjacent`: the cycles without adjacent anti-dependencies are the cycles of a product
-//!   graph whose nodes carry one extra bit: whether the last link was an anti-dependency.
+//!   graph whose nodes carry one extra bit: whether the last link was an anti-dependency. Such a
+//!   cycle can be missed if the component also has a `G0` or `G1c`.
 
 mod paths;
 
@@ -39,8 +46,9 @@ pub struct Cycle {
     pub relations: Vec<Relation>,
 }
 
-/// Returns the cycles of a graph combined with the real-time order. Each component yields at most
-/// one cycle per class. A class is omitted if another cycle in the same component implies it.
+/// Returns cycles whose links come from `graph` or from the real-time order. Each component yields
+/// at most one cycle per class. A class is omitted if the class of another cycle in the same
+/// component implies it.
 pub fn cycles(graph: &Graph, time: &RealTime) -> Vec<Cycle> {
     let mut local_index = vec![0; graph.node_count()];
     let cyclic_components = cyclic_components(graph, time).into_iter();
@@ -91,6 +99,8 @@ fn class_of(relations: &[Relation]) -> Class {
 /// A strongly connected component, with its transactions renumbered from 0.
 struct Component<'a> {
     nodes: &'a [Node],
+    /// The outgoing links of each transaction, as the target and all relations to it, sorted by
+    /// target.
     links: Vec<Vec<(usize, Relations)>>,
 }
 
@@ -150,8 +160,9 @@ impl<'a> Component<'a> {
         cycles_found
     }
 
-    /// Assigns the most severe possible class to the cycle through `walk`, using no order stronger
-    /// than `order`. Returns `None` if some link requires a stronger order.
+    /// Assigns the most severe possible class to the cycle through the transactions in `walk`.
+    /// `order` determines whether process and real-time relations may be used. Returns `None` if
+    /// some link has only relations that may not be used.
     fn classify(&self, walk: &[usize], order: Order) -> Option<Cycle> {
         let next = walk.iter().cycle().skip(1);
         let link = |(&first, &second): (&usize, &usize)| {
@@ -273,7 +284,8 @@ impl<'a> Component<'a> {
         // The links that lead to an odd-numbered product node are exactly the anti-dependencies.
         let pivots = links.iter().copied().filter(|link| link.1 % 2 == 1);
         // A walk in the product graph may visit a transaction twice by going around a G0 or G1c
-        // cycle. Reject such a walk, because it decomposes into that cycle and a G2.
+        // cycle. Reject such a walk: without that detour, two anti-dependencies are adjacent, so
+        // the walk is really a G2.
         let is_simple = |walk: &[usize]| {
             let mut nodes: Vec<usize> = walk.iter().map(|state| state / 2).collect();
             nodes.sort_unstable();
@@ -284,8 +296,9 @@ impl<'a> Component<'a> {
     }
 }
 
-/// Finds the shortest acceptable cycle that contains one of the links in `pivots`. Only links
-/// within a strongly connected component are searched.
+/// Finds the shortest cycle that satisfies `is_acceptable` and contains one of the links in
+/// `pivots`. Links between different strongly connected components are skipped, because they cannot
+/// be on a cycle.
 fn shortest_cycle(
     node_count: usize,
     links: &[(usize, usize)],

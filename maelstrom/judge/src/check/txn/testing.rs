@@ -5,8 +5,8 @@ use crate::check::{Analysis, Verdict};
 use crate::history::History;
 use crate::notation::history;
 
-/// Returns the invocation and completion of a transaction such as `[[:append x 1] [:r y [2 3]]]`. A
-/// prefix of `fail` or `info` sets the outcome.
+/// Returns the invocation and completion of a transaction such as `[[:append x 1] [:r y [2 3]]]`.
+/// The outcome is `ok`, or `fail` or `info` if `txn` starts with that word.
 fn entries(process: u64, txn: &str) -> [String; 2] {
     let (outcome, steps) = match txn.split_once(' ') {
         Some((outcome @ ("fail" | "info"), steps)) => (outcome, steps),

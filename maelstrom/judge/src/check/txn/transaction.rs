@@ -1,25 +1,27 @@
-//! Parses the transactions of a history into their reads and writes.
+//! Parses the transactions of a history into their reads and writes. Each read or write is called a
+//! *micro-operation*, or *step*.
 
 use std::collections::BTreeMap;
 
 use super::graph::Node;
 use super::order::RealTime;
-use crate::check::numbers::Interner;
+use crate::check::interner::Interner;
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation, Process};
 
 /// A key, numbered in order of first appearance.
 pub type Key = u32;
 
-/// A micro-operation: one read or write step of a transaction.
+/// A micro-operation: one read or write of a transaction.
 #[derive(Clone, Copy, Debug)]
 pub struct MicroOp<'h> {
     /// Whether this is a read (`[:r k v]`) rather than a write (`[:append k v]` or `[:w k v]`).
     pub is_read: bool,
     /// The key.
     pub key: Key,
-    /// Whether the step interacts with other transactions. A read is external if no earlier step
-    /// accessed its key. A write is external if it is the last write to its key.
+    /// Whether the step interacts with other transactions. A read is external if no earlier step of
+    /// the same transaction accessed its key. A write is external if it is the transaction's last
+    /// write to its key.
     pub is_external: bool,
     /// The value read or written. Reads of a transaction that did not end `ok` have the value
     /// `nil`.
@@ -77,7 +79,7 @@ impl<'h> Transaction<'h> {
 pub struct Transactions<'h> {
     /// The transactions. Their indices are the nodes of the dependency graph.
     pub all: Vec<Transaction<'h>>,
-    /// The value of each key, indexed by `Key`.
+    /// Each key as it appears in the history, indexed by the key's number.
     pub keys: Vec<&'h Value>,
 }
 
@@ -115,7 +117,7 @@ impl<'h> Transactions<'h> {
                     operation.index, invocation.value
                 ));
             }
-            let mut mops = Vec::with_capacity(steps.len());
+            let mut micro_ops = Vec::with_capacity(steps.len());
             for step in steps {
                 let (is_read, key, value) = parse_step(step, write_function).ok_or_else(|| {
                     let index = operation.index;
@@ -124,19 +126,19 @@ impl<'h> Transactions<'h> {
                     )
                 })?;
                 let key = keys.intern(key) as Key;
-                mops.push(MicroOp {
+                micro_ops.push(MicroOp {
                     is_read,
                     key,
                     is_external: false,
                     value,
                 });
             }
-            latest.mark_external(&mut mops, parsed.all.len(), keys.values.len());
+            latest.mark_external(&mut micro_ops, parsed.all.len(), keys.values.len());
             parsed.all.push(Transaction {
                 operation,
                 invocation,
                 outcome,
-                micro_ops: mops.into(),
+                micro_ops: micro_ops.into(),
             });
         }
         parsed.keys = keys.values;
@@ -148,12 +150,14 @@ impl<'h> Transactions<'h> {
         self.all.iter().any(|txn| txn.invocation.is_some())
     }
 
-    /// Returns the real-time order of the transactions. Failed transactions are unordered.
+    /// Returns the real-time order of the transactions. Failed transactions neither precede nor
+    /// follow any other transaction.
     pub fn real_time(&self) -> RealTime {
         RealTime::new(self.all.iter().map(|txn| match txn.outcome {
             Kind::Ok => (txn.start_entry().index, Some(txn.operation.index)),
             Kind::Fail => (0, None),
-            // An indeterminate transaction may take effect after all others.
+            // A transaction with an unknown outcome has no end time, because it may take effect
+            // after all others.
             Kind::Info | Kind::Invoke => (txn.start_entry().index, None),
         }))
     }
@@ -183,14 +187,18 @@ struct LatestAccess {
 
 impl LatestAccess {
     /// Marks the external steps of transaction `txn`.
-    fn mark_external(&mut self, mops: &mut [MicroOp<'_>], txn: usize, key_count: usize) {
+    fn mark_external(&mut self, micro_ops: &mut [MicroOp<'_>], txn: usize, key_count: usize) {
         self.last_accessor.resize(key_count, None);
         self.last_writer.resize(key_count, None);
-        for micro_op in mops.iter_mut() {
+        for micro_op in micro_ops.iter_mut() {
             let previous_accessor = self.last_accessor[micro_op.key as usize].replace(txn);
             micro_op.is_external = micro_op.is_read && previous_accessor != Some(txn);
         }
-        for micro_op in mops.iter_mut().rev().filter(|micro_op| !micro_op.is_read) {
+        for micro_op in micro_ops
+            .iter_mut()
+            .rev()
+            .filter(|micro_op| !micro_op.is_read)
+        {
             let later_writer = self.last_writer[micro_op.key as usize].replace(txn);
             micro_op.is_external = later_writer != Some(txn);
         }
@@ -211,6 +219,7 @@ fn matches_request(reply: &[Value], request: &[Value]) -> bool {
     reply.len() == request.len() && reply.iter().zip(request).all(is_same_step)
 }
 
+/// Parses `[f k v]` into `(is_read, key, value)`.
 fn parse_step<'h>(step: &'h Value, write_function: &str) -> Option<(bool, &'h Value, &'h Value)> {
     let [f, key, value] = step.as_seq()? else {
         return None;

@@ -2,8 +2,9 @@
 
 use crate::edn::Value;
 
-/// Formats a micro-operation of a transaction or of a log operation, such as `read key 3: 5 6`.
-/// Shows only the last `elements_max` elements of a list.
+/// Formats one step (micro-operation) as text such as `read key 3: 5 6`. The step is a read or
+/// write of a transaction, or a send or poll of a Kafka-style log. If a read returned a list, only
+/// the last `elements_max` elements are shown.
 pub fn step_in_words(step: &Value, elements_max: usize) -> String {
     let Some([name, key, value]) = step.as_seq() else {
         return match step.as_seq() {

@@ -1,4 +1,7 @@
 //! Tests that each anomaly is detected, and that a similar valid history passes.
+//!
+//! An operation is *unanswered* if it ends in `info` or has no completion. It may take effect at
+//! any time after its invocation, or never.
 
 use expect_test::{Expect, expect};
 
@@ -306,7 +309,7 @@ fn unanswered_cas_chain_can_explain_read() {
 }
 
 #[test]
-fn incomplete_operation_counts_as_unanswered() {
+fn operation_without_completion_counts_as_unanswered() {
     assert_valid(
         "0 invoke write 1
          1 invoke read

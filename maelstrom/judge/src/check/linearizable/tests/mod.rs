@@ -3,9 +3,9 @@
 //! histories.
 
 mod anomalies;
-mod once_written;
 mod oracle;
 mod simulated;
+mod unique_writes;
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -18,8 +18,8 @@ use crate::check::{Analysis, Verdict};
 use crate::edn::{self, Value};
 use crate::history::{History, Kind, Operation, Process};
 
-/// Parses a history of one key. Each line has a process, a kind, a function and an argument,
-/// separated by spaces. Entries are one millisecond apart.
+/// Parses a history of one key. Each line has a process, a kind, a function and an optional
+/// argument, as in `0 invoke write 1`. Entries are one millisecond apart.
 fn history(entries: &str) -> History {
     let entries = entries
         .lines()
@@ -142,6 +142,7 @@ fn keys_are_checked_independently() {
     let mut merged: Vec<Operation> = Vec::new();
     for (key, history) in (0..).zip(&histories) {
         merged.extend(history.iter().cloned().map(|mut op| {
+            // Give the two histories distinct process IDs.
             if let Process::Client(id) = &mut op.process {
                 *id = 2 * *id + key;
             }
@@ -162,8 +163,8 @@ fn keys_are_checked_independently() {
     assert_eq!(analysis.verdict(), Verdict::Invalid);
 }
 
-/// The default budget is enough for a long history on a single key, even with hundreds of
-/// unanswered operations.
+/// The default search budget is enough for a long history on a single key, even with hundreds of
+/// unanswered operations (operations that may or may not have taken effect).
 #[test]
 fn long_single_key_history_stays_within_budget() {
     for (processes, values, unanswered_fraction) in [(20, 5, 0.03), (10, 5, 0.1), (10, 1000, 0.03)]
@@ -177,7 +178,8 @@ fn long_single_key_history_stays_within_budget() {
         };
         let valid = simulated::history(clients, 0, 0);
         assert_eq!(check(&valid).verdict(), Verdict::Valid, "{clients:?}");
-        // Reading a value that was never written is certain to be invalid.
+        // Make one read return a random value below `i64::MAX`. That value is all but certain never
+        // to have been written.
         let invalid =
             simulated::corrupt_one_read(&valid, i64::MAX, 0).expect("the history has reads");
         assert_eq!(check(&invalid).verdict(), Verdict::Invalid, "{clients:?}");
@@ -212,10 +214,11 @@ fn unanswered_writes_take_effect_at_most_once() {
 }
 
 /// With this many unanswered operations, neither the depth-first search nor the exact breadth-first
-/// search (the sweep) finishes. Only a relaxed sweep, which counts the writes of a single value,
-/// reaches a verdict.
+/// search (the sweep) finishes. Only a relaxed sweep reaches a verdict. It limits how often
+/// unanswered operations can set one chosen value, and lets all others take effect any number of
+/// times.
 #[test]
-fn excess_write_is_detected_among_many_unanswered_cas() {
+fn value_reappearing_too_often_is_detected_among_many_unanswered_cas() {
     const VALUES: u32 = 20;
     let pairs = (0..VALUES).flat_map(|from| (0..VALUES).map(move |to| (from, to)));
     let pairs = pairs.filter(|(from, to)| from != to);

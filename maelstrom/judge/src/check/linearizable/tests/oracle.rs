@@ -37,7 +37,8 @@ fn calls_of(history: &History) -> Vec<Call> {
 }
 
 /// Decides linearizability by brute force, independently of the checker. Each step tries every call
-/// whose real-time predecessors have been placed. Unanswered calls may be omitted.
+/// whose real-time predecessors are already in the order. Unanswered calls (those without a return
+/// time) may be left out of the order.
 pub(super) fn is_linearizable(calls: &[Call]) -> bool {
     assert!(
         calls.len() <= 64,
@@ -178,7 +179,8 @@ fn linearization_is_legal_and_respects_real_time() {
     }
 }
 
-/// The two searches share their move generation, but not their memoization or traversal order.
+/// The sweep is a breadth-first search. It generates successor states with the same code as the
+/// depth-first search, but the two do not share their memoization or traversal order.
 #[test]
 fn sweep_agrees_with_depth_first_search() {
     for (seed, _, history) in histories() {
@@ -192,6 +194,8 @@ fn sweep_agrees_with_depth_first_search() {
     }
 }
 
+/// A relaxed sweep lets unanswered calls take effect more than once. If it rejects a history, the
+/// exact sweep (`ReuseLimit::Once`) must reject the history too.
 #[test]
 fn relaxed_sweep_has_no_false_rejections() {
     for (seed, _, history) in histories() {
@@ -207,7 +211,8 @@ fn relaxed_sweep_has_no_false_rejections() {
     }
 }
 
-/// The window in an explanation must prove the violation by itself.
+/// The window is the short run of calls that an explanation shows. It must prove the violation by
+/// itself.
 #[test]
 fn window_is_invalid_from_every_initial_state() {
     let mut windows_checked = 0;
@@ -225,7 +230,9 @@ fn window_is_invalid_from_every_initial_state() {
             continue;
         }
         assert!(window.calls.contains(&stuck), "seed {seed}");
-        // Prepend a write. The loop below tries each possible value for it, plus one unused value.
+        // Prepend a write that sets the initial state. The loop below tries each value that the
+        // clients use, plus one other value. A window at the start of the history is tried only
+        // from nil.
         let mut window_calls = vec![Call {
             op: RegisterOp::Write(NIL),
             invoked: 0,

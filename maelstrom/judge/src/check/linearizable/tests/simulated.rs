@@ -1,6 +1,7 @@
 //! Generates test histories by simulating clients of an atomic register. These histories are
 //! linearizable by construction, because each operation takes effect at a random instant between
-//! its invocation and its completion. Faults can be injected to make them invalid.
+//! its invocation and its completion. To get invalid histories, set `reapply_probability` or call
+//! `corrupt_one_read`.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -155,7 +156,8 @@ impl Simulation {
                 self.record_timeout(process, f, argument);
                 return None;
             }
-            // Usually keep waiting, so that some operations take effect much later.
+            // Delay the operation again with probability 0.8, so that some operations take effect
+            // much later.
             Stage::Late if self.rng.random_bool(0.8) => Stage::Late,
             Stage::Late => {
                 self.apply(f, &argument);

@@ -1,4 +1,7 @@
 //! Tests each error type with a history that must be rejected and a similar history that must pass.
+//!
+//! A line of a history is `process outcome function value`. In a value, `"x"` is a key and `[0 7]`
+//! is message 7 at offset 0.
 
 use super::{analysis, errors};
 use crate::check::{Analysis, Finding, Verdict};
@@ -171,8 +174,10 @@ fn poll_must_follow_log_order() {
 #[test]
 fn process_must_send_in_log_order() {
     let poll = r#"1 ok poll [[:poll {"x" [[0 7] [1 8]]}]]"#;
-    let sends = |second| {
-        format!("0 ok send [[:send \"x\" [1 8]]]\n {second} ok send [[:send \"x\" [0 7]]]\n {poll}")
+    let sends = |second_process| {
+        format!(
+            "0 ok send [[:send \"x\" [1 8]]]\n {second_process} ok send [[:send \"x\" [0 7]]]\n {poll}"
+        )
     };
     assert_invalid("nonmonotonic-send", &sends(0));
     assert_valid(&sends(2));

@@ -1,5 +1,8 @@
-//! Tests edge cases: messages that are not compared, histories that cannot be checked, and the
-//! measurement of lag.
+//! Tests edge cases of the log checker: jumps in a log that are not errors, histories that cannot
+//! be checked, and the measurement of consumer lag.
+//!
+//! A line of a history is `process outcome function value`. In a value, `"x"` is a key and `[0 7]`
+//! is message 7 at offset 0.
 
 use std::time::Duration;
 
@@ -87,8 +90,9 @@ fn send_with_unknown_offset_is_not_ordered() {
 
 #[test]
 fn offset_conflict_is_resolved_as_in_maelstrom() {
-    // Clojure's set #{3 4} starts with 4. So message 3 has no index, and polls of it are not
-    // compared.
+    // Messages 3 and 4 were both seen at offset 1. Maelstrom keeps the first element of the Clojure
+    // set #{3 4}, which is 4. Message 3 then has no position in the log, so polling it cannot be a
+    // backward step.
     let history = |message| {
         format!(
             r#"0 ok send [[:send "x" [0 1]]]
@@ -198,7 +202,7 @@ fn empty_list_is_valid_if_key_is_read_later() {
 }
 
 #[test]
-fn incomplete_send_may_take_effect() {
+fn send_without_completion_may_take_effect() {
     let history = r#"0 invoke send [[:send "x" 7]]
                      1 ok poll [[:poll {"x" [[0 7]]}]]"#;
     assert_eq!(errors(history), "");
@@ -206,7 +210,8 @@ fn incomplete_send_may_take_effect() {
 
 #[test]
 fn lag_is_measured_from_ack_to_poll_start() {
-    // The second message is acknowledged at 3 s, and the poll that misses it begins at 8 s.
+    // Each line stands for an invocation and a completion, and these events are 1 s apart. The
+    // second message is acknowledged at 3 s, and the last poll that misses it begins at 8 s.
     let history = r#"0 ok send [[:send "x" [0 7]]]
                      0 ok send [[:send "x" [1000000000000 8]]]
                      1 ok assign ["x"]
@@ -226,7 +231,7 @@ fn lag_is_measured_from_ack_to_poll_start() {
 }
 
 #[test]
-fn lag_is_undefined_without_assignment() {
+fn worst_lag_is_none_if_no_key_was_assigned_or_polled() {
     let history = "0 info send [[:send \"x\" 7]]\n 1 ok poll [[:poll {}]]\n 1 ok poll [[:poll {}]]";
     let analysis = analysis(history);
     assert_eq!(analysis.worst_lag(), None);

@@ -91,7 +91,7 @@ proptest! {
         gap in 1usize..1 << 40,
         swap_index in 0usize..8,
     ) {
-        // Swap two adjacent messages in each log.
+        // Inject a bug: swap the offsets of two adjacent messages in each log.
         let swap = |n: usize| if n == swap_index { n + 1 } else if n == swap_index + 1 { n - 1 } else { n };
         let dense_errors = errors(&simulate(&actions, swap));
         let sparse_errors = errors(&simulate(&actions, |n| swap(n) * gap));
@@ -99,7 +99,7 @@ proptest! {
     }
 
     #[test]
-    fn missing_send_is_detected(actions in actions(), dropped_send in any::<prop::sample::Index>()) {
+    fn polled_message_without_send_makes_verdict_unknown(actions in actions(), dropped_send in any::<prop::sample::Index>()) {
         // Drop one send, so that the polls return a message that was never sent.
         let text = simulate(&actions, |n| n);
         let lines: Vec<&str> = text.lines().collect();

@@ -1,4 +1,6 @@
-//! Explores the states that sequences of unanswered calls can reach.
+//! Explores the states that sequences of unanswered calls can reach. An unanswered call got no
+//! response, so it may or may not have taken effect. A *path* is one such sequence, represented by
+//! the configuration (search state) in which it ends.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -6,14 +8,15 @@ use std::rc::Rc;
 use super::{Configuration, Frame, Search, UsedCalls};
 use crate::check::object::Model;
 
-/// This many model steps for unanswered calls are charged to the budget as one configuration. Most
-/// of these steps lead to known states.
+/// The search budget is counted in configurations, and this many `Model::step` results for
+/// unanswered calls count as one configuration. Most of these results are known states.
 const STEPS_PER_CONFIGURATION: usize = 16;
 
 /// A breadth-first exploration of the sequences of unanswered calls from one configuration.
 pub(super) struct UnansweredPaths<S> {
+    /// The number of unanswered calls in each of `current_paths`.
     length: usize,
-    /// The sequences of the current length.
+    /// The paths that are extended next.
     current_paths: Vec<Configuration<S>>,
     /// For each state reached so far, the sets of unanswered calls that lead to it.
     reached: BTreeMap<Rc<S>, Vec<UsedCalls>>,
@@ -23,7 +26,7 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
     /// Starts an exploration with the empty sequence.
     pub(super) fn starting_at(config: &Configuration<S>) -> UnansweredPaths<S> {
         let mut start = config.clone();
-        start.steps.clear();
+        start.new_calls.clear();
         UnansweredPaths {
             length: 0,
             current_paths: vec![start],
@@ -33,8 +36,8 @@ impl<S: Clone + Ord> UnansweredPaths<S> {
 }
 
 impl<M: Model> Search<'_, M> {
-    /// Extends each sequence by one unanswered call. Returns whether any sequence remains to be
-    /// extended.
+    /// Extends each of the frame's paths by one unanswered call, and adds the moves that become
+    /// possible to `frame.moves`. Returns whether any path remains to be extended.
     pub(super) fn extend_paths(
         &mut self,
         frame: &mut Frame<M::State>,
@@ -100,17 +103,20 @@ impl<M: Model> Search<'_, M> {
                         .entry(next_config.state.clone())
                         .or_default()
                         .push(next_config.used.clone());
-                    next_config.steps.push(position);
+                    next_config.new_calls.push(position);
                     let (layer, placed) = (next_config.layer, next_config.placed.len());
                     let next = self.place_reads(next_config);
-                    // If reads could be placed, the main search continues from this configuration.
+                    // If the unanswered call made a pending read legal, this path ends. The main
+                    // search continues from here.
                     if (next.layer, next.placed.len()) != (layer, placed) {
                         frame.moves.push(next);
                         continue;
                     }
                     for mut successor in self.moves(&next) {
                         if !self.is_dead_end(&successor) {
-                            successor.steps.splice(..0, next.steps.iter().copied());
+                            successor
+                                .new_calls
+                                .splice(..0, next.new_calls.iter().copied());
                             frame.moves.push(successor);
                         }
                     }
@@ -122,8 +128,9 @@ impl<M: Model> Search<'_, M> {
         !paths.current_paths.is_empty()
     }
 
-    /// Returns the unanswered calls that have an unusual result (see `UsualEffects`) in one of
-    /// `states`, or `None` if that cache cannot narrow down the calls.
+    /// Returns the unanswered calls whose result in one of `states` differs from their result in
+    /// most states. Only these calls are worth appending to a path (see `UsualEffects`). Returns
+    /// `None` if that cache cannot narrow down the calls.
     fn calls_with_unusual_result(
         &mut self,
         layer: u32,

@@ -1,16 +1,21 @@
-//! Tracks which unanswered calls have taken effect in a configuration of the search.
+//! Tracks which unanswered calls are *used* in a configuration (a state of the linearizability
+//! search). An unanswered call got no response, and it is used if the search assumes that it has
+//! taken effect.
 
 use std::rc::Rc;
 
-use crate::check::object::layout::{CallIndex, UnansweredCall};
+use crate::check::object::call_index::{CallIndex, UnansweredCall};
 
-/// A count of used calls for each group of equal unanswered calls, sorted by group. Every
-/// configuration on the search stack holds one of these values. To save memory, it is
-/// reference-counted and stores counts instead of individual calls.
+/// A set of used calls. Equal calls form a group and are used in invocation order, so the set only
+/// needs one `(group, count)` pair per group. The pairs are sorted by group.
+///
+/// Every configuration on the search stack holds one of these sets, so the pairs are
+/// reference-counted to save memory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UsedCalls(Rc<[(u32, u32)]>);
 
 impl UsedCalls {
+    /// Returns the number of used calls in `group`.
     fn count(&self, group: u32) -> u32 {
         let index = self.0.binary_search_by_key(&group, |(group, _)| *group);
         index.map_or(0, |index| self.0[index].1)
@@ -25,7 +30,7 @@ impl UsedCalls {
                 .all(|&(group, count)| self.count(group) >= count)
     }
 
-    /// Returns this set with `call` added, or `None` if `call` is not the next call of its group.
+    /// Returns this set with `call` added, or `None` if `call` is not its group's next unused call.
     pub fn with_call(&self, call: &UnansweredCall) -> Option<UsedCalls> {
         (self.count(call.group) == call.rank).then(|| {
             let before = self.0.iter().filter(|(group, _)| *group < call.group);
@@ -35,8 +40,9 @@ impl UsedCalls {
         })
     }
 
-    /// Returns the next unused call of each group that is available at `layer`, in invocation
-    /// order.
+    /// Returns each group's next unused call, in invocation order. `layer` identifies the answered
+    /// call that the search must linearize next, and calls that were invoked after that call
+    /// returned are omitted.
     pub fn candidates(&self, call_index: &CallIndex, layer: u32) -> Vec<u32> {
         let mut calls: Vec<u32> = (0..)
             .zip(&call_index.groups)

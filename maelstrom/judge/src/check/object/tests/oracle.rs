@@ -10,10 +10,12 @@ use super::*;
 
 const HISTORY_COUNT: u64 = 3000;
 
-/// A queue of small numbers. `Ok` enqueues an item. `Err` dequeues an item or finds the queue
-/// empty.
+/// A FIFO queue of small numbers.
 struct Queue;
 
+/// An operation on a queue or multiset. `Ok(item)` adds an item, and `Err(response)` removes one.
+/// The response is `None` if the call was never answered, and `Some(None)` if there was no item to
+/// remove.
 type QueueOp = Result<u8, Option<Option<u8>>>;
 
 impl Model for Queue {
@@ -98,6 +100,9 @@ fn is_linearizable<M: Model>(model: &M, state: &M::State, remaining: &[&Call<M::
 
 /// Generates random calls on an object. Each call takes effect between its invocation and its
 /// return. Some calls are never answered, and some histories have one corrupted result.
+///
+/// `request` samples an operation, `respond` fills in its correct result in a given state, and
+/// `corrupt` replaces that result with a random one.
 fn generate_calls<M: Model<Op: Clone>>(
     model: &M,
     rng: &mut ChaCha8Rng,
@@ -106,6 +111,7 @@ fn generate_calls<M: Model<Op: Clone>>(
     corrupt: impl Fn(&mut ChaCha8Rng, &M::Op) -> M::Op,
 ) -> Vec<Call<M::Op>> {
     let count = rng.random_range(2..8);
+    // Each call has three events: 0 is its invocation, 1 its effect and 2 its return.
     let mut events: Vec<(u32, usize, u8)> = Vec::new();
     for call in 0..count {
         let start = rng.random_range(0..30);
@@ -123,18 +129,18 @@ fn generate_calls<M: Model<Op: Clone>>(
         .collect();
     let mut state = model.initial();
     for (time, (_, call, event)) in events.into_iter().enumerate() {
-        let is_lost = call % 4 == 3;
+        let is_unanswered = call % 4 == 3;
         match event {
             0 => calls[call].invoked = time,
-            1 if !is_lost || rng.random_bool(0.5) => {
+            1 if !is_unanswered || rng.random_bool(0.5) => {
                 let op = respond(&state, &calls[call].op);
                 let next = model.step(&state, &op);
                 state = next[rng.random_range(0..next.len())].clone();
-                if !is_lost {
+                if !is_unanswered {
                     calls[call].op = op;
                 }
             }
-            2 if !is_lost => calls[call].returned = Some(time),
+            2 if !is_unanswered => calls[call].returned = Some(time),
             _ => {}
         }
     }

@@ -1,5 +1,5 @@
 //! Finds the list anomalies that need no cycle search, because they are evident from a single read
-//! or from the versions of a single key.
+//! or from the order of the appends to a single key.
 
 use std::collections::BTreeMap;
 
@@ -14,9 +14,9 @@ use crate::edn::Value;
 
 /// Adds all non-cycle anomalies to `anomalies`.
 pub fn find(txns: &Transactions<'_>, versions: &Versions<'_>, anomalies: &mut Anomalies) {
-    for (key_index, key) in versions.keys() {
-        find_incompatible_orders(txns, key_index, key, anomalies);
-        find_dirty_updates(txns, key_index, key, anomalies);
+    for (key, list) in versions.keys() {
+        find_incompatible_orders(txns, key, list, anomalies);
+        find_dirty_updates(txns, key, list, anomalies);
     }
     for (node, txn) in txns.committed() {
         check_internal_consistency(txns, txn, anomalies);
@@ -59,6 +59,8 @@ impl Read<'_, '_> {
         Example::for_read(self.txns, self.txn, read, extra_fields, reason)
     }
 
+    /// Reports this read if it contains an element that its own transaction appends later. Returns
+    /// whether it does.
     fn check_future_read(&self, anomalies: &mut Anomalies) -> bool {
         let mut later_appends = self.txn.writes().filter(|(step, micro_op)| {
             *step > self.access.step()
@@ -76,9 +78,10 @@ impl Read<'_, '_> {
         true
     }
 
-    fn check_duplicates(&self, key: &ListVersions<'_>, anomalies: &mut Anomalies) {
-        // If all reads agree, a read can have duplicates only if the longest list has duplicates.
-        if !key.is_disputed && !key.has_duplicates {
+    fn check_duplicates(&self, list: &ListVersions<'_>, anomalies: &mut Anomalies) {
+        // If all reads agree, a read can have duplicates only if the key's longest read has
+        // duplicates.
+        if !list.is_disputed && !list.has_duplicates {
             return;
         }
         let mut counts: BTreeMap<&Value, usize> = BTreeMap::new();
@@ -97,12 +100,13 @@ impl Read<'_, '_> {
         }
     }
 
-    fn check_aborted_read(&self, key: &ListVersions<'_>, anomalies: &mut Anomalies) {
-        if !key.has_failed_appends {
+    /// Reports each element of this read whose append failed (G1a).
+    fn check_aborted_read(&self, list: &ListVersions<'_>, anomalies: &mut Anomalies) {
+        if !list.has_failed_appends {
             return;
         }
         for element in self.elements {
-            let writer = key.writer(element);
+            let writer = list.writer(element);
             let writer = writer.map(|append| &self.txns.all[append.node()]);
             let Some(writer) = writer.filter(|writer| writer.is_failed()) else {
                 continue;
@@ -118,6 +122,8 @@ impl Read<'_, '_> {
         }
     }
 
+    /// Reports this read if its last element came from another transaction that went on to append
+    /// more to the same key (G1b).
     fn check_intermediate_read(&self, versions: &Versions<'_>, anomalies: &mut Anomalies) {
         let Some(last) = self.elements.last() else {
             return;
@@ -169,9 +175,10 @@ impl ExpectedList<'_> {
     }
 }
 
-/// Finds a read that is inconsistent with the transaction's own earlier reads and appends. A key
-/// that was read as `nil` must be empty, as Elle has required since 0.2.7. Maelstrom 0.2.4 uses an
-/// older Elle, which permits any list after `nil`.
+/// Finds a read that is inconsistent with the transaction's own earlier reads and appends.
+///
+/// A read of `nil` counts as a read of the empty list. Elle, Jepsen's transaction checker, has used
+/// this rule since 0.2.7. Maelstrom 0.2.4 uses an older Elle, which permits any list after `nil`.
 fn check_internal_consistency<'h>(
     txns: &Transactions<'h>,
     txn: &Transaction<'h>,
@@ -196,9 +203,9 @@ fn check_internal_consistency<'h>(
                 let read = (micro_op, format_list(micro_op.value));
                 Example::for_read(txns, txn, read, vec![("expected", expected)], reason)
             });
-            // Stop at the first contradiction, because later reads prove nothing. The exception is
-            // a contradiction after a read of `nil`. The older Elle accepts such a read and keeps
-            // checking. Do the same, so that none of its anomalies are missed.
+            // Report only the first contradiction, because later reads prove nothing. But continue
+            // if the key was last read as `nil`. The older Elle sees no contradiction in that case
+            // and may report a later read, which this checker must report too.
             if !expected_list.was_read || !expected_list.elements.is_empty() {
                 return;
             }
@@ -214,6 +221,7 @@ fn ellipsis() -> Value {
     Value::Symbol("...".into())
 }
 
+/// Reports two reads of the key that diverge: neither list is a prefix of the other.
 fn find_incompatible_orders(
     txns: &Transactions<'_>,
     key: Key,

@@ -1,3 +1,6 @@
+//! Tests the checker for transactions on lists. `[:append x 1]` appends 1 to the list at key `x`,
+//! and `[:r x [1 2]]` is a read of `x` that returned `[1 2]`.
+
 use expect_test::expect;
 
 use super::super::testing::{assert_reports, concurrent, models};
@@ -100,7 +103,7 @@ fn lost_update_requires_read_before_write() {
 }
 
 #[test]
-fn only_read_of_failed_write_is_g1a() {
+fn g1a_requires_write_that_definitely_failed() {
     let others = ["[[:append y 1]]", "[[:r y [1]]]"];
     assert_anomalies(
         &[&others[..], &["fail [[:append x 1]]", "[[:r x [1]]]"]].concat(),
@@ -192,6 +195,8 @@ fn internal_inconsistency_is_detected() {
 
 #[test]
 fn unread_appends_are_ordered_last() {
+    // No read returns element 2 of x, so its append is ordered after every read of x. A reader that
+    // sees the same transaction's append to y then shows read skew.
     let (first, skew) = ("[[:append x 1]]", "[[:append x 2] [:append y 1]]");
     let (reads, consistent_reads) = ("[[:r x [1]] [:r y [1]]]", "[[:r x [1]] [:r y nil]]");
     assert_anomalies(&[first, skew, reads], &["G-single-item"]);
@@ -215,7 +220,7 @@ fn verdict_is_unknown_if_transactions_share_no_key() {
 }
 
 #[test]
-fn phantom_element_aborts_analysis_if_reads_agree() {
+fn never_appended_element_aborts_analysis_if_reads_agree() {
     let phantom = check_under(
         "serializable",
         &concurrent(&["[[:append x 1]]", "[[:r x [1 7]]]"]),
@@ -240,7 +245,7 @@ fn malformed_transaction_makes_verdict_unknown() {
 }
 
 #[test]
-fn lost_update_cycle_is_listed_but_not_explained() {
+fn explanation_only_names_cycle_caused_by_lost_update() {
     let history = concurrent(&[
         "[[:r x nil] [:append x 1]]",
         "[[:r x nil] [:append x 2]]",

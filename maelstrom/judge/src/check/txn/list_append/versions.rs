@@ -1,4 +1,8 @@
 //! Infers the version order of lists: the order in which elements were appended to each key.
+//!
+//! The order is taken from the *longest list* that any read of the key returned. A *version* is a
+//! prefix of that list, and is identified by its length. A *step* is one read or append of a
+//! transaction.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +27,8 @@ pub fn as_list(value: &Value) -> Option<&[Value]> {
 pub struct ListVersions<'h> {
     /// The longest list that was read. Its elements are in append order.
     pub elements: &'h [Value],
-    /// For each element of the longest list, the append that wrote it.
+    /// For each element of the longest list, the append that wrote it, or `None` if no transaction
+    /// appended it.
     writers: Vec<Option<Access>>,
     /// Every appended element with its append, sorted by element.
     appends: Vec<(&'h Value, Access)>,
@@ -84,7 +89,7 @@ impl<'h> ListVersions<'h> {
 
     /// Sorts the appends, locates them in the longest list, and yields each append with the list's
     /// length before that append. An element that was never read is ordered after the whole longest
-    /// list.
+    /// list, so its append gets the full length.
     fn index_appends(
         &mut self,
         txns: &Transactions<'h>,
@@ -252,8 +257,8 @@ impl<'h> Versions<'h> {
         }
     }
 
-    /// Returns an error message if the reads of a key are consistent but contain an element that
-    /// was never appended.
+    /// Returns an error message if all reads of a key agree on its order, but contain a *phantom*:
+    /// an element that no transaction appended.
     pub fn describe_phantom_element(&self, txns: &Transactions<'h>) -> Option<String> {
         let consistent_keys = self
             .keys()

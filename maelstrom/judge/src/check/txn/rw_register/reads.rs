@@ -51,7 +51,8 @@ pub fn find(txns: &Transactions<'_>, anomalies: &mut Anomalies) -> Option<String
     ))
 }
 
-/// Checks whether a read of another transaction's write is an aborted or intermediate read.
+/// Reports a read of another transaction's write if the writer failed (an aborted read, G1a), or if
+/// the writer later overwrote its own value (an intermediate read, G1b).
 fn check_aborted_or_intermediate_read(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
@@ -79,9 +80,11 @@ fn check_aborted_or_intermediate_read(
     });
 }
 
-/// Finds a read that differs from the transaction's own last read or write of the key. A key that
-/// was read as `nil` must stay `nil`, as Elle has required since 0.2.7. Maelstrom 0.2.4 uses an
-/// older Elle, which permits any value after `nil`.
+/// Finds a read that differs from the transaction's own last read or write of the key.
+///
+/// This includes a key that was first read as `nil` and then as another value. Elle, Jepsen's
+/// transaction checker, has reported that case since 0.2.7. Maelstrom 0.2.4 uses an older Elle,
+/// which permits any value after `nil`.
 fn check_internal_consistency(
     txns: &Transactions<'_>,
     txn: &Transaction<'_>,
@@ -104,9 +107,9 @@ fn check_internal_consistency(
                     reason,
                 )
             });
-            // Stop at the first contradiction, because later reads prove nothing. The exception is
-            // a contradiction after a read of `nil`. The older Elle accepts such a read and keeps
-            // checking. Do the same, so that none of its anomalies are missed.
+            // Report only the first contradiction, because later reads prove nothing. But continue
+            // if the expected value was `nil`. The older Elle sees no contradiction in that case
+            // and may report a later read, which this checker must report too.
             if !expected.is_nil() {
                 return;
             }

@@ -1,16 +1,17 @@
-//! Infers the version order of registers from real time.
+//! Uses real time to infer the order in which a register's values (versions) were written.
 //!
 //! Suppose that every transaction sees all writes that completed before it began. Then the version
 //! that one transaction read or wrote is no newer than the version that any later transaction
-//! reads. Elle calls this assumption "linearizable keys".
+//! reads. Elle, Jepsen's transaction checker, calls this assumption "linearizable keys".
 
 use super::versions::{external_reads, external_writes};
 use crate::check::txn::order;
 use crate::check::txn::transaction::{Key, Transactions};
 use crate::edn::Value;
 
-/// Yields each register's pairs of an earlier and a later version, together with the two operations
-/// that prove this order. Pairs that follow by transitivity are omitted.
+/// For each pair of versions that real time orders, yields the key, the earlier version, the later
+/// version, and the history indices of the two transactions that prove the order. Pairs that follow
+/// by transitivity are omitted.
 pub fn for_each_successor<'h>(
     txns: &Transactions<'h>,
     mut yield_pair: impl FnMut(Key, &'h Value, &'h Value, [usize; 2]),

@@ -1,3 +1,7 @@
+//! Tests the checker for transactions on registers. `[:w x 1]` writes 1 to key `x`, and `[:r x 1]`
+//! is a read of `x` that returned 1. A key's *version order* is the order in which its values were
+//! written.
+
 use expect_test::expect;
 
 use super::super::testing::{assert_reports, concurrent, models, sequential};
@@ -33,7 +37,7 @@ fn read_skew_is_g_single() {
 fn read_then_write_establishes_version_order() {
     let (first, second) = ("[[:w x 1]]", "[[:r x 1] [:w x 2] [:w y 1]]");
     assert_anomalies(&[first, second, "[[:r x 1] [:r y 1]]"], &["G-single-item"]);
-    // A blind write may be ordered before or after the first write.
+    // Without the read of x, the write of 2 may be ordered before or after the write of 1.
     assert_anomalies(&[first, "[[:w x 2] [:w y 1]]", "[[:r x 1] [:r y 1]]"], &[]);
 }
 
@@ -57,7 +61,7 @@ fn write_skew_is_g2_and_allowed_under_snapshot_isolation() {
 }
 
 #[test]
-fn double_overwrite_is_lost_update() {
+fn two_updates_of_one_version_are_lost_update() {
     let first = "[[:r x nil] [:w x 1]]";
     assert_anomalies(
         &[first, "[[:r x nil] [:w x 2]]"],
@@ -67,7 +71,7 @@ fn double_overwrite_is_lost_update() {
 }
 
 #[test]
-fn only_read_of_failed_write_is_g1a() {
+fn g1a_requires_write_that_definitely_failed() {
     let other = "[[:w y 1]]";
     let reads = "[[:r y 1] [:r x 1]]";
     assert_anomalies(&["fail [[:w x 1]]", other, reads], &["G1a"]);
@@ -102,7 +106,7 @@ fn version_cycle_is_reported_and_discards_version_order() {
     assert_anomalies(&["[[:r x nil] [:w x 1]]", "[[:r x 1] [:w x 2]]"], &[]);
 
     // A version cycle also discards the inferred order of all other keys, except that their initial
-    // versions come first.
+    // versions come first. So the G2 on key y disappears.
     let lost_update = ["[[:w y 1]]", "[[:r y 1] [:w y 2]]", "[[:r y 1] [:w y 3]]"];
     assert_anomalies(&lost_update, &["G2-item", "lost-update"]);
     assert_anomalies(

@@ -1,9 +1,10 @@
-//! Infers the partial order of each register's versions from the transactions.
+//! Infers the *version order* of each register: the partial order in which its values (versions)
+//! were written.
 
 use std::collections::BTreeMap;
 
 use super::recency;
-use crate::check::numbers::Interner;
+use crate::check::interner::Interner;
 use crate::check::txn::analysis::Anomalies;
 use crate::check::txn::anomaly::Anomaly;
 use crate::check::txn::components::Components;
@@ -26,8 +27,8 @@ pub fn external_writes<'a, 'h>(
     txn.writes().filter(|(_, write)| write.is_external)
 }
 
-/// The accesses to one key, each with its version. The list is sorted by version once it is
-/// complete.
+/// The reads or the writes of one key, each with the version that it read or wrote. The list is
+/// sorted by version once it is complete.
 type Accesses<'h> = Vec<(&'h Value, Access)>;
 
 /// Returns the accesses to a version.
@@ -73,7 +74,9 @@ impl<'h> Versions<'h> {
                 register
                     .writers
                     .push((write.value, Access::new(node, step)));
-                // A transaction has at most one external read of a key.
+                // If this transaction also read the key, the version that it read precedes the
+                // version that it wrote. It has at most one external read of the key, which is then
+                // the last entry of `readers`.
                 let read = register.readers.last().filter(|read| read.1.node() == node);
                 let version = read.map(|read| read.0).filter(|value| !value.is_nil());
                 if let Some(version) = version.filter(|&version| version != write.value) {
@@ -96,7 +99,7 @@ impl<'h> Versions<'h> {
             // The sort is stable, so the accesses to one version keep their order.
             register.writers.sort_by_key(|access| access.0);
             register.readers.sort_by_key(|access| access.0);
-            for cycle in cycles(register) {
+            for cycle in cyclic_components(register) {
                 has_cycle = true;
                 let key_value = txns.keys[key_index];
                 anomalies.add(Anomaly::CyclicVersions, || {
@@ -153,7 +156,7 @@ impl<'h> Versions<'h> {
 }
 
 /// Returns the strongly connected components of a key's version order that contain a cycle.
-fn cycles<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
+fn cyclic_components<'h>(register: &Register<'h>) -> Vec<Vec<&'h Value>> {
     let mut versions = Interner::default();
     let mut links = Vec::new();
     for (next, predecessors) in &register.predecessors {

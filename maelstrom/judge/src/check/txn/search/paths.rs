@@ -1,23 +1,27 @@
-//! Path searches that determine which links lie on a cycle, and find the shortest such cycle. A
-//! *pivot* is a candidate link that the cycle must contain, such as an anti-dependency.
+//! Searches a directed graph for cycles through given *links* (edges). A *pivot* is one of these
+//! given links, and a cycle must contain at least one pivot. For example, a search for `G-single`
+//! uses the anti-dependencies as pivots.
 
 use std::collections::VecDeque;
 
 use crate::check::txn::components::Components;
 
-/// The maximum number of links to visit, per cycle class, while looking for a shorter example.
+/// The maximum number of links that one `PathFinder` visits while it looks for a shorter cycle.
 const MAX_LINKS_VISITED: usize = 1_000_000;
 
 /// Returns the `pivots` that lie on a cycle. A pivot lies on a cycle if its target reaches its
 /// source through `links`.
 ///
-/// The components of `links` are sorted topologically. A pivot whose target comes after its source
-/// in that order cannot lie on a cycle. With chronologically numbered nodes, that eliminates nearly
-/// all pivots. Reachability for the rest is propagated through the components in batches of 128,
-/// with one bit per pivot, and only from the batch's first target to its last source.
+/// The function first sorts the strongly connected components of `links` topologically. A pivot
+/// whose target comes after its source in that order cannot lie on a cycle. If the nodes are
+/// transactions in chronological order, this eliminates nearly all pivots. The remaining pivots are
+/// handled in batches of 128, with one bit per pivot. Each bit starts at its pivot's target and is
+/// propagated along the links, to see whether it reaches the pivot's source. Only the components
+/// between the batch's first target and its last source are visited.
 ///
 /// This takes O(links × pivots / 128) time in the worst case. It takes O(links + pivots) if the two
-/// nodes of each pivot are close in time, as is the case for accesses to the same key.
+/// ends of each pivot are close in the topological order. That is the case for transactions that
+/// access the same key at about the same time.
 pub fn pivots_on_cycles(
     node_count: usize,
     pivots: &[(usize, usize)],
@@ -85,8 +89,9 @@ impl PathFinder {
         }
     }
 
-    /// Returns the shortest acceptable cycle through one of the `pivots`, each of which must lie on
-    /// a cycle. If `MAX_LINKS_VISITED` is exceeded, returns the shortest cycle found so far.
+    /// Returns the shortest cycle that contains one of the `pivots` and satisfies `is_acceptable`.
+    /// Each pivot must lie on some cycle. If `MAX_LINKS_VISITED` is exceeded, returns the shortest
+    /// cycle found so far.
     pub fn shortest_cycle(
         &mut self,
         pivots: impl Iterator<Item = (usize, usize)>,

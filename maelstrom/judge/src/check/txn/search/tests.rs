@@ -1,3 +1,6 @@
+//! Tests the cycle search on small dependency graphs. A *link* is an edge `(from, to, relation)`,
+//! and `Rw` is an anti-dependency.
+
 use proptest::prelude::*;
 
 use super::*;
@@ -11,6 +14,7 @@ fn graph(nodes: usize, links: &[(Node, Node, Relation)]) -> Graph {
 
 use Relation::{Realtime, Rw, Wr, Ww};
 
+/// Returns the shape, order and length of each cycle that the search finds.
 fn find_classes(nodes: usize, links: &[(Node, Node, Relation)]) -> Vec<(Shape, Order, usize)> {
     let cycles = cycles(&graph(nodes, links), &RealTime::default()).into_iter();
     cycles
@@ -64,7 +68,7 @@ fn implied_classes_are_omitted() {
     // A G-single and a G2 through the same transactions.
     let links = [(0, 1, Rw), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(find_classes(3, &links), [(Shape::GSingle, Order::Data, 2)]);
-    // Circular information flow implies nothing about anti-dependencies.
+    // A G0 does not imply a G2, so both are reported.
     let links = [(0, 1, Ww), (1, 0, Ww), (1, 2, Rw), (2, 1, Rw)];
     assert_eq!(
         find_classes(3, &links),
@@ -74,7 +78,8 @@ fn implied_classes_are_omitted() {
 
 #[test]
 fn g0_detour_does_not_separate_anti_dependencies() {
-    // The two anti-dependencies are adjacent, unless the walk takes the detour 1 → 2 → 1.
+    // The anti-dependencies 0 → 1 and 1 → 3 are adjacent, which makes a G2. The detour 1 → 2 → 1
+    // would separate them, but must not turn the cycle into a G-nonadjacent.
     let links = [(0, 1, Rw), (1, 2, Ww), (2, 1, Ww), (1, 3, Rw), (3, 0, Ww)];
     assert_eq!(
         find_classes(4, &links),
@@ -166,7 +171,7 @@ proptest! {
             prop_assert!(all.contains(class), "{class:?} is not among {all:?}");
         }
         for class in &all {
-            // The search may miss a long fork that overlaps a G0 or G1c cycle.
+            // The search may miss a G-nonadjacent (a long fork) that overlaps a G0 or G1c cycle.
             let is_hidden_fork = class.shape == Shape::GNonadjacent
                 && found.iter().any(|found| found.shape <= Shape::G1c);
             let is_implied = found.iter().any(|found| found.implies(*class));

@@ -69,6 +69,7 @@ fn multiple_models_combine_their_forbidden_anomalies() {
         &models(&["read-committed", "strict-serializable"]),
     );
     assert_reports(&combined, &["G-single-item-realtime"]);
+    // `linearizable` is a model of single operations, so it forbids no transactional anomaly.
     assert_reports(&check(&history, &models(&["linearizable"])), &[]);
 }
 
@@ -90,11 +91,11 @@ fn unrecognized_model_makes_verdict_unknown() {
     );
 }
 
-/// Each column of the table is one history, and `x` means that the model forbids it. From left to
-/// right, the histories show: a duplicate, a dirty write, an aborted read, an intermediate read, a
-/// dirty update, circular information flow, incompatible orders, a future read, an internal
-/// inconsistency, a lost update, read skew, a long fork, write skew, a session that misses its own
-/// write, and a stale read of another session's write.
+/// In the expected table, each row is a model and each column is a history. An `x` means that the
+/// model forbids the history. From left to right, the histories show: a duplicate, a dirty write,
+/// an aborted read, an intermediate read, a dirty update, circular information flow, incompatible
+/// orders, a future read, an internal inconsistency, a lost update, read skew, a long fork, write
+/// skew, a session that misses its own write, and a stale read of another session's write.
 #[test]
 fn each_model_forbids_the_expected_anomalies() {
     let writes = [

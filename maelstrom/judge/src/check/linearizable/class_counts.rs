@@ -1,7 +1,9 @@
-//! Counts how many unanswered calls of each class have been used. A class is a group of equal
-//! unanswered calls.
+//! Counts how many unanswered calls of each class the search has added to a linearization. An
+//! *unanswered* call may or may not have taken effect, and a *class* is a group of equal unanswered
+//! calls.
 
-/// A count per class. Absent classes have a count of zero.
+/// A count per class, stored as `(class, count)` pairs sorted by class. Absent classes have a count
+/// of zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ClassCounts(Vec<(u32, u32)>);
 

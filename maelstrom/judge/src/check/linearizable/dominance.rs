@@ -1,15 +1,21 @@
-//! Memoization for the search. It stores configurations that are dead ends, so that the search can
-//! skip them and every configuration that they dominate.
+//! Memoization for the linearizability search. It stores configurations (search states), so that
+//! the search can skip any new configuration that is no better than a stored one.
+//!
+//! A configuration consists of the calls that have been *placed* in the linearization and the
+//! register's resulting state. Its *layer* is the index of the first answered call, in return
+//! order, that has not been placed. Unanswered calls are optional, and are *spent* once they are
+//! placed.
 //!
 //! Consider two configurations A and B with the same layer, the same state and the same placed
-//! writes. A **dominates** B if A has placed all the reads that B has placed, and B has used at
-//! least as many unanswered calls as A. Every continuation of B is then also a continuation of A.
+//! writes. A **dominates** B if A has placed all the reads that B has placed, and B has spent all
+//! the unanswered calls that A has spent. Any way to complete the linearization from B then also
+//! works from A.
 
+use super::class_counts::ClassCounts;
 use super::configuration::Configuration;
 use super::model::Symbol;
 use super::problem::Problem;
-use super::tally::ClassCounts;
-use crate::check::numbers::contains;
+use crate::check::interner::is_superset;
 
 /// The parts of two configurations that must be equal for one to dominate the other: the layer, the
 /// state and the placed writes.
@@ -29,8 +35,8 @@ struct StoredConfiguration {
 }
 
 impl DominanceCache {
-    /// If a known configuration dominates `config`, returns a subset of `config.spent` that is
-    /// enough for `config` to be dominated.
+    /// Looks for a stored configuration that dominates `config`. If there is one, returns the part
+    /// of `config.spent` that the dominance depends on.
     pub fn find_dominating(
         &mut self,
         problem: &Problem,
@@ -38,7 +44,7 @@ impl DominanceCache {
     ) -> Option<ClassCounts> {
         let stored = self.stored.get(&key(config))?;
         for (comparison_count, stored) in (1..).zip(stored) {
-            if contains(&stored.reads, &config.reads)
+            if is_superset(&stored.reads, &config.reads)
                 && let Some(subset) = covering_subset(problem, &stored.spent, &config.spent)
             {
                 self.comparisons += comparison_count;
@@ -55,7 +61,7 @@ impl DominanceCache {
         let stored = self.stored.entry(key(config)).or_default();
         self.comparisons += stored.len();
         stored.retain(|stored| {
-            !contains(&config.reads, &stored.reads)
+            !is_superset(&config.reads, &stored.reads)
                 || covering_subset(problem, &spent, &stored.spent).is_none()
         });
         let reads = config.reads.as_slice().into();
@@ -79,12 +85,12 @@ impl DominanceCache {
 }
 
 fn key(config: &Configuration) -> Key {
-    (config.layer, config.state, config.effects.as_slice().into())
+    (config.layer, config.state, config.writes.as_slice().into())
 }
 
-/// Returns a subset of `spent` that restricts the search at least as much as `other`, if there is
-/// one. The subset consists of the calls in `other`, or of substitutes that have the same effect in
-/// any state.
+/// Returns a subset of `spent` that matches each call in `other`, or `None` if there is no such
+/// subset. A call is matched by an equal call. A compare-and-set is also matched by a write of the
+/// same value: a write is legal in any state, so spending it restricts the search at least as much.
 fn covering_subset(
     problem: &Problem,
     other: &ClassCounts,

@@ -17,9 +17,10 @@ pub(super) struct CallIndex {
     /// For each layer *k*, the answered calls that were in progress when call *k* returned,
     /// including call *k*.
     pending: Vec<Vec<u32>>,
-    /// The unanswered calls that could have influenced a result, in invocation order.
+    /// The unanswered calls that could have influenced another call's result, in invocation order.
     pub unanswered: Vec<UnansweredCall>,
-    /// The groups of equal calls. Each group is a list of indices into `unanswered`.
+    /// The groups of unanswered calls with equal operations. Each group is a list of indices into
+    /// `unanswered`.
     pub groups: Vec<Vec<u32>>,
     /// For each layer, the number of unanswered calls that were invoked before the layer's call
     /// returned.
@@ -29,10 +30,11 @@ pub(super) struct CallIndex {
 /// A call that never got a response.
 #[derive(Debug)]
 pub(super) struct UnansweredCall {
+    /// The call's index among all calls on the object.
     pub call: usize,
-    /// The call's group of equal calls. The calls of a group take effect in the order of `rank`,
-    /// which is the number of earlier calls in the group.
+    /// The index of the call's group in `CallIndex::groups`.
     pub group: u32,
+    /// The number of earlier calls in the group. The calls of a group take effect in order of rank.
     pub rank: u32,
 }
 
@@ -79,13 +81,14 @@ impl CallIndex {
         }
     }
 
-    /// Returns the number of layers. A search that reaches this layer has placed every answered
-    /// call.
+    /// Returns the number of layers. A search whose layer equals this number has linearized every
+    /// answered call.
     pub(super) fn layer_count(&self) -> u32 {
         self.answered.len() as u32
     }
 
-    /// Returns the answered calls that may be placed next at a layer, in ascending order.
+    /// Returns the answered calls that may be linearized next at `layer`, as indices into
+    /// `answered` in ascending order.
     pub(super) fn pending(&self, layer: u32) -> &[u32] {
         &self.pending[layer as usize]
     }
@@ -96,8 +99,8 @@ impl CallIndex {
     }
 }
 
-/// Returns the unanswered calls that could explain a result, directly or through another unanswered
-/// call.
+/// Returns the unanswered calls that could have influenced the result of an answered call, directly
+/// or through another unanswered call.
 fn relevant_unanswered<M: Model>(
     model: &M,
     calls: &[Call<&M::Op>],
@@ -127,7 +130,8 @@ fn relevant_unanswered<M: Model>(
     relevant
 }
 
-/// Partitions unanswered calls into groups of equal calls.
+/// Partitions the unanswered calls at `positions` in `calls` into groups with equal operations.
+/// Returns the values for `CallIndex::unanswered` and `CallIndex::groups`.
 fn group_equal_calls<Op>(
     positions: &[usize],
     calls: &[Call<&Op>],

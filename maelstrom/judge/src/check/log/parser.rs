@@ -1,4 +1,5 @@
-//! Parses the values of a history's operations into interned keys and messages.
+//! Parses the operations of a Kafka-style log history into a `ParsedHistory`, in which keys and
+//! messages are interned as small integers.
 
 use super::parsed::{Key, KeyInfo, LogOp, ParsedHistory, Record, RecordsByKey};
 use super::{Rules, Uncheckable};
@@ -45,7 +46,7 @@ impl<'h> ParsedHistory<'h> {
         completion: &'h Operation,
         kind: Kind,
     ) -> Result<(), Uncheckable> {
-        // A completion without a response may omit the request's value.
+        // A `fail` or `info` completion may have no value. Use the invocation's value then.
         let value = if completion.value.is_nil() && kind != Kind::Ok {
             &invocation.value
         } else {
@@ -56,7 +57,8 @@ impl<'h> ParsedHistory<'h> {
                 let keys = keys.iter().map(|key| self.intern_key(key)).collect();
                 (Some(keys), RecordsByKey::new(), RecordsByKey::new())
             }),
-            // After these operations, a consumer may resume at any offset.
+            // After these operations, a consumer may resume at any offset. Treat them as an
+            // assignment of no keys, which makes the checker forget the consumer's positions.
             "subscribe" | "crash" if self.rules == Rules::Definition => Some((
                 Some(Box::default()),
                 RecordsByKey::new(),
@@ -85,7 +87,7 @@ impl<'h> ParsedHistory<'h> {
         Ok(())
     }
 
-    /// Parses a transaction into its sends and its polls.
+    /// Parses a transaction into its sends and its polls. Returns `None` if the value is malformed.
     fn parse_transaction(&mut self, value: &'h Value) -> Option<(RecordsByKey, RecordsByKey)> {
         let (mut sends, mut polls) = (RecordsByKey::new(), RecordsByKey::new());
         for micro_op in items(value)? {
@@ -117,8 +119,9 @@ impl<'h> ParsedHistory<'h> {
                             .iter()
                             .map(|pair| self.parse_record(key, pair.as_seq()?))
                             .collect::<Option<Vec<Record>>>()?;
-                        // A poll can have thousands of keys. They are distinct, so the first poll
-                        // can skip the linear search in `records_mut`.
+                        // A poll can have thousands of keys, so avoid the linear search in
+                        // `records_mut` where possible. The keys of one poll are distinct, so the
+                        // transaction's first poll needs no search.
                         if is_first_poll {
                             polls.push((key, records));
                         } else {

@@ -1,5 +1,11 @@
 //! A prefix of a register's history, and its *blocks*: the groups of calls that must be contiguous
 //! in any linearization.
+//!
+//! Each value is written at most once, by its *setter*. A block starts with a write or with the
+//! initial value, and follows the chain of compare-and-sets that replace one value with the next.
+//! It also contains the reads of these values. A call *needs* a value if the register must hold
+//! that value for the call to be legal. An *unanswered* call has not returned within the prefix, so
+//! it may or may not have taken effect.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +37,8 @@ pub struct Prefix<'a> {
 }
 
 impl<'a> Prefix<'a> {
-    /// Determines which calls need each value, and which call replaced it.
+    /// Determines which calls need each value, and which call replaced it. Returns a conflict if a
+    /// needed value was never set, or if two calls replaced the same value.
     pub fn new(writes: &'a UniqueWrites<'a>, end: usize) -> Result<Prefix<'a>, Conflict> {
         let mut prefix = Prefix {
             writes,
@@ -134,7 +141,8 @@ impl<'a> Prefix<'a> {
         })
     }
 
-    /// Returns the blocks in arbitrary order.
+    /// Returns the blocks in arbitrary order. Returns a conflict if the calls within a block
+    /// contradict real time, or if compare-and-sets form a cycle.
     pub fn blocks(&self) -> Result<Vec<Block>, Conflict> {
         let ValueUses {
             first_read,
@@ -142,28 +150,29 @@ impl<'a> Prefix<'a> {
             ..
         } = self.values[NIL as usize];
         let mut blocks = Vec::new();
-        let mut placed_count = 0;
+        let mut values_in_blocks = 0;
         if first_read.is_some() || replaced_by.is_some() {
-            blocks.push(self.build_block(NIL, &mut placed_count)?);
-            // No call sets the initial value, so exclude it from the count of placed values.
-            placed_count -= 1;
+            blocks.push(self.build_block(NIL, &mut values_in_blocks)?);
+            // No call sets the initial value, so it is not in `set_count`. Exclude it here too.
+            values_in_blocks -= 1;
         }
         for value in 0..self.values.len() as Symbol {
             let setter = self.setter(value);
             if setter.is_some_and(|setter| self.op(setter).required_value().is_none()) {
-                blocks.push(self.build_block(value, &mut placed_count)?);
+                blocks.push(self.build_block(value, &mut values_in_blocks)?);
             }
         }
-        if placed_count == self.set_count {
+        if values_in_blocks == self.set_count {
             Ok(blocks)
         } else {
             Err(self.cycle_conflict(&blocks))
         }
     }
 
-    /// Builds the block that starts with the value `first`. Returns an error if the order of calls
-    /// within the block contradicts real time.
-    fn build_block(&self, first: Symbol, placed_count: &mut usize) -> Result<Block, Conflict> {
+    /// Builds the block that starts with the value `first`, and adds its number of values to
+    /// `values_in_blocks`. Returns an error if the order of calls within the block contradicts real
+    /// time.
+    fn build_block(&self, first: Symbol, values_in_blocks: &mut usize) -> Result<Block, Conflict> {
         let mut block = Block {
             first,
             last: first,
@@ -182,38 +191,49 @@ impl<'a> Prefix<'a> {
                 self.extend_block(&mut block, first as usize, last as usize)?;
             }
             block.last = value;
-            *placed_count += 1;
+            *values_in_blocks += 1;
         }
         Ok(block)
     }
 
-    /// Adds a group of calls to a block. `first` is the call in the group that returned first, and
-    /// `last` is the call that was invoked last.
-    fn extend_block(&self, block: &mut Block, first: usize, last: usize) -> Result<(), Conflict> {
-        if let Some(returned) = self.returned(first) {
+    /// Appends a group of calls to a block: either one setter or all reads of one value.
+    /// `first_returned` is the call in the group that returned first, and `last_invoked` is the
+    /// call that was invoked last.
+    fn extend_block(
+        &self,
+        block: &mut Block,
+        first_returned: usize,
+        last_invoked: usize,
+    ) -> Result<(), Conflict> {
+        if let Some(returned) = self.returned(first_returned) {
             if let (invoked, Some(earlier_call)) = block.invoked
                 && returned + 1 < invoked
             {
-                let calls = [first, earlier_call];
+                let calls = [first_returned, earlier_call];
                 let setters = self.setters_between(block.first, calls.map(|call| self.value(call)));
                 let calls: Vec<usize> = setters.chain(calls).collect();
-                return Err(
-                    self.conflict(Reason::OrderInverted(Precedes(first, earlier_call)), &calls)
-                );
+                return Err(self.conflict(
+                    Reason::OrderInverted(Precedes(first_returned, earlier_call)),
+                    &calls,
+                ));
             }
-            block.returned = block.returned.min((returned + 1, Some(first)));
+            block.returned = block.returned.min((returned + 1, Some(first_returned)));
         }
-        block.invoked = block.invoked.max((self.invoked(last) + 1, Some(last)));
+        block.invoked = block
+            .invoked
+            .max((self.invoked(last_invoked) + 1, Some(last_invoked)));
         Ok(())
     }
 
     /// Explains why two blocks must each come before the other.
     pub fn interleaving_conflict(&self, a: Block, b: Block) -> Conflict {
-        // The initial value precedes everything else, regardless of return times.
+        // Finds the two calls that force block `a` before block `b`. There are none if `a` is the
+        // block of the initial value, which comes first regardless of return times.
         let precedes = |a: &Block, b: &Block| Some(Precedes(a.returned.1?, b.invoked.1?));
         let linking_calls = |block: &Block| -> Vec<usize> {
             let calls = [block.returned.1, block.invoked.1];
-            // In the block of the initial value, the chain must be shown from its start.
+            // A missing call stands for the initial value. The conflict then includes the block's
+            // setters from the very start.
             let values = calls.map(|call| call.map_or(NIL, |call| self.value(call)));
             let setters = self.setters_between(block.first, values);
             setters.chain(calls.into_iter().flatten()).collect()
@@ -256,18 +276,18 @@ impl<'a> Prefix<'a> {
     /// Finds a cycle of calls in which each needs the value that the next one sets. `blocks`
     /// contains the calls that are not on a cycle.
     fn cycle_conflict(&self, blocks: &[Block]) -> Conflict {
-        let mut placed = vec![false; self.values.len()];
+        let mut is_visited = vec![false; self.values.len()];
         for block in blocks {
             self.values_from(block.first)
-                .for_each(|value| placed[value as usize] = true);
+                .for_each(|value| is_visited[value as usize] = true);
         }
         let mut all_values = 0..self.values.len() as Symbol;
         let start =
-            all_values.find(|&value| !placed[value as usize] && self.setter(value).is_some());
+            all_values.find(|&value| !is_visited[value as usize] && self.setter(value).is_some());
         let mut value = start.expect("some value is in no block");
         let mut cycle = Vec::new();
         // Follow each value to the value that it replaced, until a value repeats.
-        while !std::mem::replace(&mut placed[value as usize], true) {
+        while !std::mem::replace(&mut is_visited[value as usize], true) {
             cycle.push(value);
             let replaced = self
                 .setter(value)

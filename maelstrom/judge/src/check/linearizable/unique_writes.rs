@@ -6,9 +6,11 @@
 //! contiguous too. Such a group of calls is a *block*. Block A must precede block B if some call in
 //! A returned before some call in B was invoked. A linearization exists if and only if no two
 //! blocks must each precede the other. See Gibbons and Korach, "Testing Shared Memories", 1997.
-//! Blocks extend that paper's clusters to compare-and-set. The check costs one sort.
+//! That paper calls a write with its reads a cluster, and blocks extend this idea to
+//! compare-and-set. The check costs one sort.
 //!
-//! An unanswered call took effect if another call needs its value. Otherwise it can be ignored.
+//! An unanswered call (one with an unknown outcome) must have taken effect if another call observed
+//! its value. Otherwise it can be ignored.
 
 mod prefix;
 
@@ -22,7 +24,7 @@ use prefix::Prefix;
 /// The calls on a register whose written values are all distinct.
 pub(super) struct UniqueWrites<'a> {
     calls: &'a [Call],
-    /// The call that sets each value.
+    /// The call that sets each value, or `None` if no call sets it.
     setters: Vec<Option<usize>>,
 }
 
@@ -64,15 +66,17 @@ pub(super) struct Violation {
     pub conflict: Conflict,
 }
 
-/// A group of calls that are contiguous in any linearization. Times are shifted by 1, so that time
-/// 0 is free for the initial value.
+/// A group of calls that are contiguous in any linearization. The times in this struct are the
+/// calls' times plus 1, so that the initial value can be set at time 0.
 #[derive(Clone, Copy, Debug)]
 struct Block {
-    /// The first value, which is either the initial value or was set by a write.
+    /// The first value in the block's chain of values. It is either the initial value or was set by
+    /// a write.
     first: Symbol,
     /// The last value.
     last: Symbol,
-    /// The time of the earliest return, and the call that returned. The initial value has no call.
+    /// The time of the earliest return, and the call that returned. In the block of the initial
+    /// value, this is time 0 without a call.
     returned: (usize, Option<usize>),
     /// The time of the latest invocation, and the call that was invoked.
     invoked: (usize, Option<usize>),
@@ -100,10 +104,11 @@ impl<'a> UniqueWrites<'a> {
             Ok((prefix, blocks)) => return Ok(prefix.linearization(blocks)),
             Err(conflict) => conflict,
         };
-        // Once the last call of a conflict has returned, the history is not linearizable. Usually
-        // the prefix just before that return is linearizable, so the last call is the first
-        // violation. Otherwise, continue with the earlier conflict, and bisect the remaining time
-        // range to bound the number of attempts.
+        // Find the first violation in time. Once the last call of a conflict has returned, the
+        // history is not linearizable. If the history is linearizable until just before that
+        // return, which is the usual case, that call is the first violation. Otherwise the shorter
+        // history has an earlier conflict, and the loop repeats with that conflict. Each iteration
+        // also halves the remaining time range, which bounds the number of iterations.
         let mut linearizable_until = 0;
         loop {
             let (returned, call) = conflict.last_return;
@@ -125,8 +130,8 @@ impl<'a> UniqueWrites<'a> {
         }
     }
 
-    /// Returns the blocks of the history up to time `end`. Calls that returned later count as
-    /// unanswered.
+    /// Returns the history up to time `end` with its blocks, or a conflict if that part of the
+    /// history is not linearizable. Calls that returned later count as unanswered.
     fn blocks_until(&self, end: usize) -> Result<(Prefix<'_>, Vec<Block>), Conflict> {
         let prefix = Prefix::new(self, end)?;
         let mut blocks = prefix.blocks()?;
@@ -138,7 +143,8 @@ impl<'a> UniqueWrites<'a> {
     }
 }
 
-/// Returns, for each prefix of `blocks`, the two blocks with the latest invocations, latest first.
+/// Returns a table whose entry *n* holds the two blocks with the latest invocations among the first
+/// *n* of `blocks`, latest first.
 fn latest_invoked_blocks(blocks: &[Block]) -> Vec<[Option<usize>; 2]> {
     let invoked = |block: Option<usize>| block.map(|block| blocks[block].invoked.0);
     let mut latest = vec![[None; 2]];

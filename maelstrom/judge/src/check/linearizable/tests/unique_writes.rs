@@ -1,4 +1,5 @@
-//! Compares the check for registers with unique writes against the definition of linearizability.
+//! Tests `UniqueWrites`, the fast check for registers in which each value is written at most once,
+//! against a brute-force search.
 
 use expect_test::{Expect, expect};
 use rand::{RngExt, SeedableRng};
@@ -9,28 +10,30 @@ use super::oracle::is_linearizable;
 use crate::check::linearizable;
 use crate::check::linearizable::explain;
 use crate::check::linearizable::model::{RegisterOp, Symbol};
-use crate::check::linearizable::once_written::{UniqueWrites, Violation};
 use crate::check::linearizable::problem::Call;
 use crate::check::linearizable::register::{self, NIL};
+use crate::check::linearizable::unique_writes::{UniqueWrites, Violation};
 
-/// Generates calls on a register. Each call takes effect between its invocation and its return. For
-/// half of the seeds, one read returns a random value instead. Also returns the number of values.
+/// Generates calls on a register, and returns them with the number of values. Apart from a few
+/// unanswered writes that are lost, each call takes effect between its invocation and its return.
+/// For half of the seeds, one read is then corrupted to return a random value.
 fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let (mut state, mut next) = (NIL, 1);
+    let (mut state, mut next_value) = (NIL, 1);
     let mut calls: Vec<Call> = Vec::new();
     let max_delay = rng.random_range(1..6);
     for index in 0..rng.random_range(2..10) {
-        let (op, to) = match rng.random_range(0..5) {
+        let (op, new_state) = match rng.random_range(0..5) {
             0 | 1 => (RegisterOp::Read(state), state),
-            2 => (RegisterOp::Cas(state, next), next),
+            2 => (RegisterOp::Cas(state, next_value), next_value),
             3 if state != NIL => (RegisterOp::Cas(state, state), state),
-            _ => (RegisterOp::Write(next), next),
+            _ => (RegisterOp::Write(next_value), next_value),
         };
-        next += Symbol::from(to == next);
+        next_value += Symbol::from(new_state == next_value);
         let is_lost = rng.random_bool(0.1) && op.written_value().is_some();
-        state = if is_lost { state } else { to };
-        // No two events have the same time.
+        state = if is_lost { state } else { new_state };
+        // Mix in the call's index and `end` (0 for the invocation, 1 for the return), so that no
+        // two events have the same time.
         let timestamp = |time: usize, end: usize| (time * 10 + index) * 2 + end;
         calls.push(Call {
             op,
@@ -44,11 +47,11 @@ fn generate_calls(seed: u64) -> (Vec<Call>, usize) {
             .iter_mut()
             .filter(|call| matches!(call.op, RegisterOp::Read(_)));
         for read in reads.take(1) {
-            read.op = RegisterOp::Read(rng.random_range(NIL..=next));
+            read.op = RegisterOp::Read(rng.random_range(NIL..=next_value));
         }
     }
     calls.sort_by_key(|call| call.invoked);
-    (calls, next as usize + 1)
+    (calls, next_value as usize + 1)
 }
 
 /// Returns the calls that were invoked before `end`. Calls that return later become unanswered.
@@ -87,7 +90,8 @@ fn assert_order(calls: &[Call], order: &[usize], seed: u64) {
 }
 
 /// Asserts that the history is linearizable before the violating call returns, but not afterward.
-/// Also asserts that the calls of the conflict are not linearizable by themselves.
+/// Also asserts that the calls in `violation.conflict`, the counterexample, are not linearizable by
+/// themselves.
 fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
     let end = calls[violation.call]
         .returned
@@ -98,6 +102,7 @@ fn assert_violation(calls: &[Call], violation: &Violation, seed: u64) {
         !is_linearizable(&prefix_before(calls, end + 1)),
         "seed {seed}"
     );
+    // The register must be able to hold each reported state just before the violating call returns.
     for &state in &violation.states {
         let last = Call {
             op: RegisterOp::Read(state),
@@ -194,7 +199,7 @@ fn assert_explanation(entries: &str, expected: Expect) {
     let unique_writes = UniqueWrites::new(&keys[0].calls, keys[0].symbols.values.len());
     let violation = unique_writes.expect("every value is set once").linearize();
     let violation = violation.expect_err("there is no order");
-    expected.assert_eq(&explain::explain_violation(&keys[0], violation).text);
+    expected.assert_eq(&explain::explain_unique_writes_violation(&keys[0], violation).text);
 }
 
 #[test]

@@ -1,16 +1,17 @@
 //! Reproduces the iteration order of Clojure's hash maps and hash sets.
 //!
-//! In Jepsen, this order decides which of two messages at one offset represents that offset, and
-//! which of several keys with the same lag is reported. Matching Jepsen's counts and results
-//! therefore requires the same order.
+//! Jepsen, which is written in Clojure, breaks two kinds of ties by this order. If two messages
+//! were seen at one offset of a log, Jepsen uses the first of them. If several keys have the same
+//! consumer lag, Jepsen reports the first of them. The log checker needs the same order to produce
+//! the same results.
 //!
 //! Clojure orders values by their hash, five bits at a time, starting with the lowest bits. This is
 //! the traversal order of its hash array mapped trie. The hash is 32-bit Murmur3 with seed 0.
 
 use crate::edn::Value;
 
-/// The maximum size of a Clojure array map, which iterates in insertion order instead of hash
-/// order.
+/// Clojure stores a map with up to this many entries as an array map, which iterates in insertion
+/// order instead of hash order.
 pub(super) const ARRAY_MAP_MAX: usize = 8;
 
 /// Returns a sort key that orders values as Clojure's hash maps and hash sets do.
@@ -29,6 +30,7 @@ pub(super) fn hash_order_key(value: &Value) -> u64 {
     })
 }
 
+/// Returns Clojure's hash of a 64-bit integer (a Java `long`).
 fn hash_long(n: i64) -> u32 {
     if n == 0 {
         return 0;
