@@ -65,7 +65,7 @@ pub mod flood {
     impl Flood {
         /// Creates a node. `retries` applies only to `Graph::Topology`. With a tree or a star, the node always retries
         /// until it gets an acknowledgement.
-        #[allow(clippy::new_ret_no_self, reason = "the name is public")]
+        #[allow(clippy::new_ret_no_self, reason = "a rename would break callers")]
         pub fn new(cx: &Context, graph: Graph, retries: bool) -> AnyNode {
             let strategy = match graph {
                 Graph::Topology if !retries => Strategy::Flood,
@@ -92,7 +92,7 @@ pub mod batches {
 
     impl Batches {
         /// Creates a node that forwards its new values once per `window`.
-        #[allow(clippy::new_ret_no_self, reason = "the name is public")]
+        #[allow(clippy::new_ret_no_self, reason = "a rename would break callers")]
         pub fn new(window: Duration) -> AnyNode {
             AnyNode::new(StepNode::new(steps::batches::Batches::every(window)))
         }

@@ -1,8 +1,8 @@
 //! Broadcast in one file: a star, with batches and piggybacked acknowledgements.
 //!
 //! The first node is the *hub*, and the others are *leaves*. A leaf sends each new value to the hub
-//! at once. The hub collects values, and sends every leaf one batch per *round*. A value therefore
-//! takes at most two hops and one round, and the hub's messages do not grow in number with the load.
+//! at once. The hub sends every leaf one batch of values per *round*, a fixed interval. A value thus
+//! takes at most two hops and one round, and a higher load does not add messages from the hub.
 //!
 //! There is only one kind of message between nodes. A node appends the values that it must pass on
 //! to a log. Each [`Batch`] carries the part of that log that the receiver has not acknowledged,
@@ -20,7 +20,7 @@ use glomers::prelude::*;
 const ROUND: Duration = Duration::from_millis(350);
 
 /// The time between the batches of a leaf that has no new values. A longer interval delays repairs.
-/// One that is shorter than a round and two hops resends values whose acknowledgement is on its way.
+/// Below one round plus two hops, a leaf would resend values whose acknowledgement is on its way.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
@@ -67,7 +67,7 @@ struct Link {
 pub struct Broadcast {
     /// Every value that this node knows.
     seen: RefCell<BTreeSet<i64>>,
-    /// The values to pass on: all values at the hub, and those of its own clients at a leaf.
+    /// The values to pass on. The hub logs all values, and a leaf only its own clients' values.
     log: RefCell<Vec<i64>>,
     links: RefCell<BTreeMap<NodeId, Link>>,
 }
@@ -155,12 +155,12 @@ impl Broadcast {
     }
 }
 
-/// Every node gets the same list of nodes in `init`, so all agree on the hub without a message.
+/// Returns whether this node is the hub. All nodes agree, because they get the same node list.
 fn is_hub(cx: &Context) -> bool {
     *cx.nodes()[0] == *cx.id()
 }
 
-/// Returns all leaves for the hub, and the hub for a leaf.
+/// Returns all leaves if this node is the hub, and otherwise just the hub.
 fn neighbors(cx: &Context) -> &[NodeId] {
     if is_hub(cx) {
         cx.peers()

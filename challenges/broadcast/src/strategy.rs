@@ -15,8 +15,8 @@ use crate::steps::timed::Timed;
 use crate::steps::tree::Tree;
 use crate::{Broadcast, Windows, simple};
 
-/// The time between two batches. With two hops of 100 ms and two waits of 200 ms, a value reaches all nodes within
-/// the 600 ms limit of challenge 3d.
+/// The time between two batches of the `batches` step. A value takes two hops of 100 ms and waits up to 200 ms before
+/// each, so it reaches all nodes within the 600 ms limit of challenge 3d.
 const BATCH_WINDOW: Duration = Duration::from_millis(200);
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.

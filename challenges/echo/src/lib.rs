@@ -2,7 +2,7 @@
 //!
 //! The solution is `simple.rs`. [`by_hand`] is step 1, the same node without the runtime.
 
-#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod steps;
 

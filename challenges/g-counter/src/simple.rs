@@ -4,21 +4,21 @@
 //! for a key. The counter is the sum of all totals. An add costs one compare-and-set, and is
 //! acknowledged only after seq-kv has stored it. A read sums the totals in the node's cache.
 //!
-//! seq-kv is only sequentially consistent, so a node that does nothing but read may get stale values
-//! forever. It never shows a node a state from before that node's last write, however. Each refresh
+//! seq-kv is only sequentially consistent, so a node that does nothing but read may get stale
+//! values forever. However, a node never reads a state from before its own last write. Each refresh
 //! of the cache therefore begins with a write.
 //!
 //! This survives partitions, because nodes talk only to seq-kv, and crashes, because seq-kv has
-//! every acknowledged add. It does not survive an outage of seq-kv, during which adds fail. Nor does
-//! it survive a network that duplicates requests: if the copy's failure is reported first, the add
-//! is retried and counts twice. Many concurrent adds at one node are correct but slow.
+//! every acknowledged add. Adds fail during an outage of seq-kv. An add can count twice if the
+//! network duplicates its compare-and-set: the duplicate fails, and if that reply arrives first,
+//! the node retries the add. Many concurrent adds at one node are correct but slow.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
 /// The time between refreshes, and so the usual limit on how stale a read is. A shorter interval
-/// costs more messages. A much longer one fails the final reads, 10 s after the last add.
+/// costs more messages. A much longer one makes the final reads (10 s after the last add) stale.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(4);
 
 #[derive(Deserialize)]
@@ -97,7 +97,7 @@ impl Counter {
 
     /// Brings the cache up to date with everything that seq-kv has stored so far.
     async fn refresh(&self, cx: &Context) -> Result<()> {
-        // The value must be new: seq-kv may apply a write that changes nothing to an old state.
+        // The value must be new. seq-kv may order a no-op write in the past, leaving reads stale.
         let key = format!("{} refresh", cx.id());
         let nonce: u32 = cx.rng().random();
         cx.seq_kv().write(key, nonce).await?;

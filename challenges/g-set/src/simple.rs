@@ -8,8 +8,8 @@
 //! retried, because each message contains all earlier ones.
 //!
 //! This survives partitions and lost, duplicated or reordered messages, and a restarted node gets
-//! the set back from the others. It does not survive the crash of a node before any other node has
-//! its newest elements. Messages grow with the set, and elements must be integers.
+//! the set back from the others. However, a crash loses the elements that no other node has
+//! received yet. Messages grow with the set, and elements must be integers.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Prints the simulated metrics in DESIGN.md: the cost of different batching budgets and replica counts.
+//! Prints the simulation results that DESIGN.md quotes: the cost of different replica counts and batching budgets. The
+//! *budget* is the longest time that a send may wait to be batched with others.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use std::time::Duration;
@@ -26,6 +27,7 @@ fn run(nodes: usize, settings: Settings, seed: u64) -> Run {
     run
 }
 
+/// Returns how stale the stalest poll was: the age of the oldest message that it missed.
 fn worst_lag(run: &Run) -> Duration {
     let analysis = run.results().workload_as::<LogAnalysis>();
     analysis

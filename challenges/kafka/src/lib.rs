@@ -8,7 +8,7 @@ pub mod hardened;
 pub mod steps;
 
 mod compat;
-#[allow(dead_code, reason = "its `main` is for a crate of its own")]
+#[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;
 mod strategy;
 

@@ -5,8 +5,8 @@
 //! on an offset, and lin-kv is not needed.
 //!
 //! Every node keeps a replica of every log and of the committed offsets, so only sends are ever
-//! forwarded. A node collects its changes, and delivers them to the others as one [`Batch`] per
-//! round. Batches may arrive late, twice or out of order. That is harmless, because each record
+//! forwarded. A node collects its changes for a fixed time, a *round*, and then sends them to the
+//! others as one [`Batch`]. A late, duplicated or reordered batch is harmless, because each message
 //! carries its offset, a poll stops at the first gap, and committed offsets only grow.
 //!
 //! This survives partitions, although a send times out while its leader is unreachable. Replicas
@@ -19,8 +19,8 @@ use std::collections::BTreeMap;
 use glomers::prelude::*;
 use glomers::{check_nesting, stable_hash};
 
-/// The time between batches. At 50 ms, replication costs two nodes 80 messages per second, which is
-/// small beside the forwarded sends of challenge 5c. A longer round would only make polls staler.
+/// The time between batches. At 50 ms, two nodes exchange 80 replication messages per second, far
+/// fewer than the forwarded sends of challenge 5c. A longer round would only make polls staler.
 const ROUND: Duration = Duration::from_millis(50);
 
 /// The name of a log.
@@ -70,7 +70,7 @@ pub struct Batch {
     committed: Offsets,
 }
 
-/// A message, and the place that its leader gave it.
+/// A message, with its key and the offset that the leader assigned to it.
 #[derive(Clone, Serialize, Deserialize)]
 struct Record {
     key: Key,
@@ -125,7 +125,7 @@ impl Node for Kafka {
 impl Kafka {
     /// Appends a message at the leader of its key, and returns its offset.
     async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
-        // A batch that is nested too deeply could not be parsed, and would never be delivered.
+        // If `msg` were nested too deeply, the other nodes could never parse its batch.
         check_nesting(&msg)?;
         let leader = leader_of(&key, cx);
         if leader == cx.id() {
@@ -201,8 +201,8 @@ impl Kafka {
     }
 }
 
-/// Returns the leader of a key. All nodes have the same list of nodes and the same hash function, so
-/// they agree on the leader without a message.
+/// Returns the leader of a key. All nodes have the same list of nodes and the same hash function,
+/// so they agree on the leader without communicating.
 fn leader_of<'a>(key: &str, cx: &'a Context) -> &'a str {
     let nodes = cx.nodes();
     let index = stable_hash(key.as_bytes()) % nodes.len() as u64;

@@ -7,7 +7,8 @@ pub mod merge {
     use crate::simple::{Counter, Gossip};
     use crate::steps::node::{Step, try_into_i64};
 
-    /// A counter that stores the latest total of each incarnation of each node.
+    /// A counter that stores the latest total of each incarnation of each node. A node begins a new incarnation
+    /// whenever it restarts.
     pub type Merge = Counter;
 
     /// A gossip message with all totals that the sender has seen.

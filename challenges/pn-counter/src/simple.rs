@@ -6,8 +6,8 @@
 //! associative and idempotent, so the replicas converge however the messages arrive.
 //!
 //! This survives partitions and lost, duplicated or reordered messages. It survives restarts too,
-//! because each *incarnation* of a node counts under a new name. It does not survive the crash of a
-//! node before any other node has its newest total. The state grows with every restart.
+//! because each *incarnation* (one run of a node) keeps its total under a new name. However, a
+//! crash loses the adds that no other node has received yet. The state grows with every restart.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ pub struct Gossip {
     totals: BTreeMap<String, Total>,
 }
 
-/// The number of adds at one incarnation, and their sum, which 64-bit adds cannot overflow.
+/// One incarnation's adds: `version` counts them, and `sum` has 128 bits to avoid overflow.
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct Total {
     version: u64,

@@ -29,7 +29,7 @@ pub enum Strategy {
 
 impl Strategy {
     /// An alias of [`Simple`](Self::Simple).
-    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
     pub const Merge: Self = Self::Simple;
 
     /// Creates a node that follows this strategy.

@@ -28,7 +28,7 @@ pub enum Strategy {
 
 impl Strategy {
     /// An alias for [`Simple`](Self::Simple).
-    #[allow(non_upper_case_globals, reason = "it stands in for a variant")]
+    #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
     pub const NodeCount: Self = Self::Simple;
 
     /// Creates a node that follows this strategy.

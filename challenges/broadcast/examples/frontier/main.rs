@@ -1,6 +1,6 @@
 //! Measures the broadcast strategies in simulation, and plots their trade-off between messages and latency.
 //!
-//! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` in the same directory.
+//! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` next to DESIGN.md.
 
 use std::io::{self, Write, stdout};
 use std::path::Path;
@@ -127,7 +127,7 @@ fn chart(points: Vec<Point>) -> Frontier {
     }
 }
 
-/// The worst value of each metric over several runs.
+/// The results of several runs. The message cost and the latencies are the worst values over all runs.
 #[derive(Default)]
 struct Metrics {
     msgs_per_op: f64,

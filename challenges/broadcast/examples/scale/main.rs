@@ -2,8 +2,8 @@
 //!
 //! `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000` prints three rows per size:
 //! without faults, with a partition, and with dead hubs. Above 64 nodes, the cluster is divided into groups, each with
-//! one hub that relays its values. The first hub is the root. `--plain` injects no faults and records no messages, so
-//! that it measures the CPU time and memory of the simulation itself.
+//! one hub that relays its values. The first hub is the *root*, which also acts as the hub of the other hubs. `--plain`
+//! injects no faults and records no messages, so that it measures the CPU time and memory of the simulation itself.
 
 #[allow(dead_code, reason = "this example uses only part of the module")]
 #[path = "../../tests/broadcast/delivery.rs"]
@@ -65,7 +65,8 @@ fn print_resource_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         let cpu_after_setup = Rc::new(Cell::new(initial_usage.cpu));
         let shared_cpu_after_setup = cpu_after_setup.clone();
         let simulation = simulation(count).script(move |_| async move {
-            // Setup is complete after 50 ms, because client requests have no latency.
+            // Setup (the `init` and `topology` requests) is complete within 50 ms, because those requests have no
+            // network latency.
             sleep(ms(50)).await;
             shared_cpu_after_setup.set(ResourceUsage::now().cpu);
         });
@@ -119,7 +120,7 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
                 FaultScenario::Partition => times.catch_up_time(HEAL_AT).as_millis().to_string(),
                 FaultScenario::None | FaultScenario::DeadHubs => "–".to_owned(),
             };
-            // The hubs need some time to agree on a schedule after startup and after faults.
+            // The hubs need some time to agree on when to send their batches, both after startup and after faults.
             let steady_state_at = match faults {
                 FaultScenario::None => secs(5),
                 FaultScenario::Partition | FaultScenario::DeadHubs => HEAL_AT + secs(4),
@@ -144,7 +145,7 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Returns the root and the hub of the second group. With a single group, returns the root and its successor.
+/// Returns the root and the hub of the second group. With a single group, returns the root and the next node.
 fn first_hubs(count: usize) -> [usize; 2] {
     [
         0,
@@ -171,7 +172,7 @@ fn load() -> Load {
         .time_limit(secs(20))
 }
 
-/// Runs the load of challenge 3d with the `balanced` profile.
+/// Runs the load of challenge 3d under the given faults, and records all messages.
 fn simulate(count: usize, faults: FaultScenario) -> Run {
     let simulation = simulation(count).record_all_messages();
     let simulation = match faults {

@@ -1,4 +1,5 @@
-//! The hardened solution: scheduled batches over a star, with piggybacked acknowledgements and hub failover.
+//! The hardened solution. One node, the *hub*, relays the values to all other nodes in periodic batches.
+//! Acknowledgements are piggybacked on the batches, and another node takes over if the hub fails.
 //!
 //! Other challenges need the same protocol, so the protocol lives in the [`dissemination`] crate. This module
 //! stores the values and replies to clients.
@@ -44,7 +45,7 @@ pub struct Broadcast {
 }
 
 impl Broadcast {
-    /// Creates a node that batches values for as long as `windows` allows.
+    /// Creates a node. `windows` sets how long the node may delay a value in order to batch it with others.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         Self {
             values: RefCell::default(),
@@ -55,6 +56,7 @@ impl Broadcast {
 
 impl Node for Broadcast {
     type Request = Request;
+    /// Gossip from another node gets no reply (`None`).
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {

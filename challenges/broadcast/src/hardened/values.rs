@@ -15,6 +15,7 @@ use serde_json::value::{RawValue, to_raw_value};
 pub(crate) struct Values {
     set: BTreeSet<i64>,
     arrival_order: Vec<i64>,
+    /// `arrival_order` as JSON, or `None` if it has not been serialized since the last change.
     cached_json: Option<Rc<RawValue>>,
 }
 
@@ -51,6 +52,7 @@ impl Values {
     }
 }
 
+/// The state that the test harness displays. `has` lists the values that the node has received.
 #[derive(Serialize)]
 struct State {
     has: Rc<RawValue>,

@@ -1,7 +1,7 @@
 //! Step 5: batching. Collect values, and send many in one message.
 //!
-//! Each value waits twice: at the leaf that received it, and at the hub of the star. Half of the messages are
-//! acknowledgements.
+//! The nodes form a star: one node, the *hub*, relays the values of the others, the *leaves*. Each value waits twice:
+//! at the leaf that received it from a client, and at the hub. Half of the messages are acknowledgements.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -12,11 +12,11 @@ use crate::hardened::values::Values;
 /// The part of a node that differs between steps: where new values are forwarded, and how.
 #[allow(
     async_fn_in_trait,
-    reason = "nodes are single-threaded, so no bound is missing"
+    reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
     /// Returns the nodes to which this node forwards values. `grid` lists this node's neighbors in the topology that
-    /// Maelstrom suggests.
+    /// Maelstrom suggests, which is a grid by default.
     fn neighbours(&self, grid: &[NodeId], _cx: &Context) -> Vec<NodeId> {
         grid.to_vec()
     }

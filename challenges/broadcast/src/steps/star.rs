@@ -1,4 +1,5 @@
-//! Step 4: forward values over a star, so that each node receives each value once.
+//! Step 4: forward values over a star topology, in which one node, the *hub*, is the only neighbor of all the others.
+//! Each node then receives each value once.
 //!
 //! Every message still carries only one value.
 

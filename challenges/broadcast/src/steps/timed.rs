@@ -1,5 +1,6 @@
-//! An optional step beyond the challenge. The hub of the star sends its batches in periodic rounds, and each leaf
-//! schedules its own batch to reach the hub just before the next round.
+//! An optional step beyond the challenge. The nodes form a star: one node, the *hub*, relays the values of the others,
+//! the *leaves*. The hub sends its batches in periodic rounds, and each leaf schedules its own batch to reach the hub
+//! just before the next round.
 //!
 //! Both directions are then batched, yet a value waits only once. Half of the messages are still
 //! acknowledgements, and the hub is a single point of failure.
@@ -17,7 +18,7 @@ use crate::steps::star::{is_hub, star};
 /// the 600 ms limit of challenge 3d.
 const ROUND_INTERVAL: Duration = Duration::from_millis(385);
 
-/// How long before a round a leaf's batch should reach the hub.
+/// A leaf times its batch to reach the hub this long before the next round.
 const MARGIN: Duration = Duration::from_millis(8);
 
 /// Sends the values of each round over the star in one message.

@@ -1,4 +1,6 @@
 //! Tests that the solution adapts to different cluster sizes, latencies and latency distributions.
+//!
+//! In the solution, one node (the *hub*) relays the values of the others (the *leaves*), in one batch per *round*.
 
 use std::time::Duration;
 
@@ -9,7 +11,7 @@ use eddy_bench::simulation::{Run, for_each_seed, for_seeds, ms, secs};
 use crate::delivery::DeliveryTimes;
 use crate::rig::{acknowledged_values, cluster, load};
 
-/// Returns the maximum expected delivery time: one batching interval (round), two hops, and 2 ms for rounding.
+/// Returns the maximum expected delivery time: one round, two hops, and 2 ms for rounding.
 fn max_delivery_time(hop_latency: Duration) -> Duration {
     Windows::balanced().round + hop_latency * 2 + ms(2)
 }
@@ -67,8 +69,8 @@ fn any_cluster_size_costs_two_messages_per_link_per_round() {
             let run = cluster(seed, node_count, Windows::balanced()).run(load());
             run.assert_valid();
             // In each round, the hub sends one message to each leaf, and each leaf sends at most one to the hub. During
-            // the first second, before rounds are announced, leaves send each value to the hub in its own message. That
-            // adds at most 50 messages per 2,000 operations.
+            // the first second, before the hub has announced the timing of its rounds, leaves send each value to the
+            // hub in its own message. That adds at most 50 messages per 2,000 operations.
             let link_count = (node_count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
             let messages_per_op = run.messages_per_op();
@@ -77,7 +79,8 @@ fn any_cluster_size_costs_two_messages_per_link_per_round() {
                 messages_per_op <= limit,
                 "{node_count} nodes: {messages_per_op} > {limit}"
             );
-            // With two levels of hubs, a value may wait twice until the hubs agree on a schedule.
+            // Above 64 nodes there are two levels of hubs. Until the hubs agree on the timing of their rounds, a value
+            // may wait for two rounds.
             let limit = if node_count > 64 { ms(1100) } else { ms(800) };
             assert!(run.stable_latency(1.0) < limit);
         });
@@ -127,6 +130,7 @@ fn reliability_overhead_is_below_five_percent() {
             let run = cluster(seed, 25, windows).record_all_messages().run(load());
             run.assert_valid();
             let messages = gossip_messages(&run);
+            // A message without `news` carries no values, and one that wants an `answer` is a repair request.
             let repair_messages = messages
                 .iter()
                 .filter(|(_, body)| body["news"].is_null() || body["head"]["wants"] == "answer");

@@ -7,8 +7,8 @@ use glomers::Context;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Returns a swarm test (many randomized configurations) with short runs. Short runs are enough, because the protocol
-/// has no elections to wait for.
+/// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
+/// protocol has no elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }

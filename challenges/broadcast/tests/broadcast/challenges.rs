@@ -1,6 +1,8 @@
-//! Tests challenges 3a to 3e, and the performance targets of the `frugal`, `balanced` and `swift` profiles.
+//! Tests challenges 3a to 3e, and the performance targets of the `frugal`, `balanced` and `swift` profiles. A *profile*
+//! is a preset of batching delays, which trade messages against latency.
 //!
-//! Latency is measured exactly for every value in the run, from its acknowledgement to its arrival at the last node.
+//! The latency targets apply to the exact delivery time of each value, from its acknowledgement to its arrival at the
+//! last node.
 
 use std::time::Duration;
 
@@ -105,7 +107,8 @@ fn every_value_is_delivered_after_a_partition_heals() {
     });
 }
 
-/// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile.
+/// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile. The targets also apply to the
+/// values that are broadcast right after startup.
 #[test]
 fn profiles_meet_their_targets_including_startup() {
     for targets in [BALANCED, FRUGAL] {
@@ -146,7 +149,8 @@ fn swift_profile_delivers_in_one_hop() {
             .record_all_messages()
             .run(load());
         run.assert_valid();
-        // Each broadcast costs 24 messages, and the fraction of operations that are broadcasts varies between runs.
+        // Each broadcast costs 24 messages, and the fraction of operations that are broadcasts varies between runs. The
+        // target assumes a fraction of 0.5, so it is scaled to the actual fraction.
         let times = DeliveryTimes::from_run(&run, 25);
         let broadcasts_per_op = times.count() as f64 / run.operations() as f64;
         let cost = run.messages_per_op();
@@ -169,7 +173,8 @@ fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
         run.assert_valid();
         let times = DeliveryTimes::from_run(&run, 25);
         assert!(times.max() < SWIFT.max_latency + ms(100));
-        // A delayed message from the first second can hold up its receiver for the length of the delay.
+        // Skip the first 1.2 s, because a message that was delayed in the first second can hold up its receiver for the
+        // length of the delay.
         SWIFT.assert_latency(&times.since(ms(1200)));
     });
 }

@@ -9,7 +9,7 @@ use glomers::{AnyNode, Context};
 
 use crate::rig::load;
 
-/// Runs a cluster of seven nodes, which is enough for the grid, the tree and the star to differ.
+/// Runs a cluster of seven nodes, which is enough for Maelstrom's grid topology, the tree and the star to differ.
 fn run(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Run {
     Simulation::new(1)
         .nodes(7, make_node)

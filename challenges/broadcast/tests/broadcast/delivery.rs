@@ -1,8 +1,9 @@
 //! Measures the exact delivery time of each value in a run, from its acknowledgement to its arrival at the last node.
 //!
-//! The checker's stable latency is less precise, because it observes a value only when a read happens to return it.
-//! This module replays the recorded messages instead. Each value belongs to the log of its origin, the node that
-//! published it. A node has the value once it has received that log up to the value, without gaps.
+//! The checker's stable latency (the time until a value appears in every read) is less precise, because the checker
+//! observes a value only when a read happens to return it. This module replays the recorded messages instead. Each
+//! value belongs to the log of its origin, the node that published it. A node has the value once it has received that
+//! log up to the value, without gaps.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,8 +14,8 @@ use serde::Deserialize;
 
 /// The delivery time of every acknowledged value of a run.
 pub struct DeliveryTimes {
-    /// For each value, the time of its acknowledgement since the start of the history, and its delivery time.
-    /// Sorted by delivery time.
+    /// For each value, the time from the start of the history to its acknowledgement, and the time from then until its
+    /// delivery to the last node. Sorted by the second time.
     times: Vec<(Duration, Duration)>,
 }
 
@@ -77,7 +78,7 @@ impl DeliveryTimes {
         self.times.len()
     }
 
-    /// Returns the time from `end` until every node has all values that were acknowledged by `end`.
+    /// Returns how long after `end`, the end of a fault, every node had all values that were acknowledged before then.
     pub fn catch_up_time(&self, end: Duration) -> Duration {
         let earlier_values = self.times.iter().filter(|(acked_at, _)| *acked_at <= end);
         let delays = earlier_values.map(|(acked_at, time)| (*acked_at + *time).saturating_sub(end));
@@ -110,7 +111,8 @@ struct Replay {
     acknowledgements: BTreeMap<i64, (EndpointId, Duration)>,
     /// For each value, the time at which each node received it from another node.
     arrivals: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
-    /// The length of the log prefix that each node holds, keyed by node and origin.
+    /// The length of the log prefix that each node holds, keyed by node and origin. An origin is identified by its node
+    /// index and a number that changes on every restart.
     prefix_len: BTreeMap<(EndpointId, (usize, u32)), u64>,
     /// Batches that arrived before their predecessors.
     out_of_order: BTreeMap<(EndpointId, (usize, u32)), Batches>,
@@ -127,7 +129,7 @@ struct Body {
     news: Vec<LogSegment>,
 }
 
-/// Consecutive items of an origin's log. `after` is the number of items that precede them.
+/// Consecutive values (`items`) of an origin's log. `after` is the number of values that precede them.
 #[derive(Deserialize)]
 struct LogSegment {
     origin: (usize, u32),

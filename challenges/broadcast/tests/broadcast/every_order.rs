@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule of a few events in a small cluster.
+//! Exhaustive search: explores every schedule (possible order) of a few events in a small cluster.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::edn::Value;
@@ -13,6 +13,7 @@ use glomers::Context;
 #[test]
 fn values_reach_every_node_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
+    // Long test runs, such as `make sim`, explore a larger scope.
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
         let make_node = |cx: &Context| Broadcast::new(cx, Windows::balanced());

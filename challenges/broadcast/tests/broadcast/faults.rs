@@ -1,5 +1,7 @@
-//! Tests that broadcast survives faults, and how quickly it recovers. Each test also checks safety during the faults: a
-//! read must not omit any value that the checker requires.
+//! Tests that broadcast survives faults, and how quickly it recovers. All tests but the one with a kill also require
+//! that no acknowledged value is lost.
+//!
+//! The nodes form a star: one node (the *hub*, initially `n0`) relays the values of the others (the *leaves*).
 
 use broadcast::Windows;
 use eddy_bench::nemesis::{
@@ -38,8 +40,8 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                     max_latency < windows.round + ms(215),
                     "{kind:?}: {max_latency:?}"
                 );
-                // A one-way partition may cut only a link between two leaves of the star. Such a link may carry no
-                // messages, so none are dropped.
+                // A one-way partition may happen to cut just a link between two leaves. If that link carries no
+                // messages, none are dropped.
                 let partition_took_effect = run.net().dropped > 0 || kind == PartitionKind::OneWay;
                 assert!(partition_took_effect, "the partition never cut anything");
             });

@@ -9,6 +9,8 @@ use crate::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
+    // `recovery` bounds the time from the end of a fault until full service. `failover` bounds the time until a
+    // majority serves requests while a minority is down or cut off.
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),

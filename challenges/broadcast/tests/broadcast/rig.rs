@@ -12,7 +12,8 @@ use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_bench::workload;
 use glomers::Context;
 
-/// Creates a cluster that runs the hardened solution, with 100 ms of latency between nodes.
+/// Creates a cluster that runs the hardened solution, with 100 ms of latency between nodes. `windows` sets the nodes'
+/// batching delays.
 pub fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| Broadcast::new(cx, windows))
@@ -41,6 +42,7 @@ pub struct Read {
     pub invoked_at: Duration,
 }
 
+/// Returns the invocation and completion of each successful operation with this name.
 fn ok_pairs<'a>(
     run: &'a Run,
     operation_name: &'a str,
@@ -53,7 +55,8 @@ fn ok_pairs<'a>(
     })
 }
 
-/// Returns the node that an operation's client talks to, in a cluster of `node_count` nodes with one client each.
+/// Returns the index of the node that an operation was sent to, in a cluster of `node_count` nodes with one client
+/// each.
 fn node_for_operation(operation: &Operation, node_count: usize) -> usize {
     match operation.process {
         Process::Client(client) => client as usize % node_count,

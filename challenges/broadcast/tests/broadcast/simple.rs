@@ -20,7 +20,7 @@ fn cluster(seed: Seed, count: usize) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// A run that meets the latency limits of challenge 3d also meets those of 3e.
+/// This test also covers challenge 3e, which has the same load and higher latency limits.
 #[test]
 fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
     for_seeds(1, |seed| {
@@ -32,8 +32,8 @@ fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
     });
 }
 
-/// The bound of three seconds covers the slowest repair, which takes two retry intervals at a leaf, one batching
-/// interval at the hub, and two hops.
+/// The bound of three seconds covers the slowest repair, which takes two retry intervals at the node that has the
+/// value, one batching interval at the node that relays it (the hub), and two hops.
 #[test]
 fn cluster_converges_within_three_seconds_after_a_partition() {
     for_seeds(3, |seed| {
@@ -60,6 +60,7 @@ fn idle_cluster_stops_sending_messages() {
 
 #[test]
 fn no_value_is_lost_under_random_non_crash_faults() {
+    // A swarm generates a random cluster, load and set of faults from each seed.
     let swarm = Swarm::of(workload::Broadcast)
         .nodes(1..=12)
         .latency_up_to(ms(200))

@@ -97,8 +97,8 @@ fn star_and_later_steps_save_messages_and_deliver_within_600_ms() {
     }
 }
 
-/// Pauses the hub, and returns the maximum staleness: the longest delay between a value's acknowledgement and a read
-/// that omits the value.
+/// Pauses the hub (`n0`, which relays all values) for 8 s, and returns the maximum staleness: the longest delay between
+/// a value's acknowledgement and a read that omits the value.
 fn longest_staleness(strategy: Variant) -> Duration {
     let run = cluster(Seed(1), 25, strategy)
         .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))

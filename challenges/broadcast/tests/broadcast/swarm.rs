@@ -5,7 +5,8 @@ use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-/// Returns a swarm with all faults except crashes. A crash would lose any value that only the crashed node held.
+/// Returns a swarm (a generator of random test configurations) with all faults except crashes. A crash would lose any
+/// value that only the crashed node held.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)
@@ -14,6 +15,7 @@ pub fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
+/// Runs the hardened solution in the given configuration, with randomly chosen batching delays.
 pub fn run(config: &Configuration) -> Run {
     let mut rng = config.rng();
     let windows = match rng.random_range(0..4) {

@@ -24,6 +24,8 @@ fn run_pipeline(pipeline: &str, arguments: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+/// The lesson's command sends `init`, and then a request of an unknown type. The first JSON block shows the output of
+/// the `by-hand` step, and the second shows the error with which the solution replies.
 #[test]
 fn output_for_unknown_request_matches_lesson() {
     let (pipeline, outputs) = pipeline_and_outputs();

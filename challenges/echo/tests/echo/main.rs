@@ -106,6 +106,8 @@ fn paused_node_answers_after_resuming() {
     });
 }
 
+/// Returns a swarm (a generator of random test configurations). It has no faults on the links between nodes, because
+/// the nodes do not communicate with each other.
 fn swarm() -> Swarm {
     Swarm::of(workload::Echo).without(&FaultKind::OF_LINKS)
 }

@@ -10,6 +10,7 @@ use eddy_bench::time_limit::TimeLimit;
 const INIT: &str = r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#;
 const INIT_OK: &str = r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
 
+/// Starts the binary with piped stdio. The returned guard limits how long the process may run.
 fn spawn_echo() -> (Child, TimeLimit) {
     let child = Command::new(env!("CARGO_BIN_EXE_echo"))
         .stdin(Stdio::piped())

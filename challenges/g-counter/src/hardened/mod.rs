@@ -1,11 +1,12 @@
-//! The hardened solution: one versioned key per node, group commit, and refreshes on demand.
+//! The hardened solution: one versioned key per node in seq-kv, group commit, and a cache that is refreshed on demand.
 //!
 //! Each node stores the total of its own clients' adds under its own key. That total is the node's *share* (module
 //! [`share`]), and the counter is the sum of all shares. Three techniques keep the message count low and reads fresh:
 //!
 //! - **Group commit.** One request to seq-kv is in flight at a time, and it stores all waiting adds.
-//! - **Cached reads.** A node caches the other nodes' shares. It refreshes the cache once per period, right after a
-//!   write that it would make anyway, and only while clients are reading.
+//! - **Cached reads.** A node caches the other nodes' shares. It refreshes the cache about once per *period*, a
+//!   configurable interval. It does so right after a write that it would make anyway, and only while clients are
+//!   reading.
 //! - **A write before each refresh.** A read from seq-kv is never older than the same node's last write. A node
 //!   therefore updates its own key first, and then reads the others.
 //!
@@ -49,8 +50,8 @@ impl Ack {
 /// With a period of zero, a read includes every add that was in seq-kv when the read arrived.
 pub struct GCounter {
     ack: Ack,
-    /// The age at which the cached shares are refreshed along with the next write. At twice this age, reads wait for a
-    /// refresh.
+    /// Once the cached shares are this old, the next write also refreshes them. Once they are twice this old, reads
+    /// wait for a refresh.
     period: Duration,
     /// The sum of the adds since this process started, whether or not they are stored yet.
     added_total: Cell<u128>,
@@ -93,6 +94,7 @@ struct ReadState {
 #[derive(Clone, Copy, Default)]
 struct Refresh {
     number: u64,
+    /// `None` in the default value, which means that there has been no refresh yet.
     started_at: Option<Instant>,
 }
 
@@ -153,7 +155,7 @@ impl GCounter {
         self.sum()
     }
 
-    /// Returns the time since a refresh began.
+    /// Returns the time since a refresh began, or `Duration::MAX` if there has been no refresh yet.
     fn refresh_age(&self, refresh: Refresh) -> Duration {
         refresh.started_at.map_or(Duration::MAX, |at| at.elapsed())
     }
@@ -168,7 +170,7 @@ impl GCounter {
         own_total + peer_shares.values().map(|share| share.total).sum::<u128>()
     }
 
-    /// Reports the value of the counter and all known shares.
+    /// Reports the value of the counter and all known shares to Eddy, for display.
     fn show(&self, cx: &Context) {
         cx.show(|| {
             let mut shares = BTreeMap::from([(cx.id().into(), self.own_share.get().total)]);
@@ -235,7 +237,8 @@ impl GCounter {
             self.read_state.has_waiting_read.set(false);
         }
         let added_total = self.added_total.get();
-        // Write a new version even if there are no adds, so that the following reads from seq-kv are not stale.
+        // Write a new version of this node's share even if there are no adds, so that the following reads from seq-kv
+        // are not stale.
         let own_share = self
             .own_share
             .get()

@@ -1,9 +1,9 @@
 //! A node's share of the counter: the total of its clients' adds, stored under a seq-kv key that only this node writes.
 //!
-//! A plain write is not enough. A node may crash while a write is in flight, and restart before the
-//! write arrives. That write would overwrite whatever the new process has stored. A share therefore
-//! has a version and is replaced by compare-and-set, which costs the same two messages. A request
-//! from the crashed process finds a newer version and fails.
+//! A plain write is not enough. A node may crash while a write is in flight, and restart before the write arrives. That
+//! write would overwrite whatever the new process has stored. A share therefore has a version and is replaced by
+//! compare-and-set, which costs two messages, just like a write. A request from the crashed process finds a newer
+//! version and fails.
 
 use glomers::prelude::*;
 use serde_json::value::{RawValue, to_raw_value};
@@ -35,8 +35,8 @@ impl Share {
 /// Returns the share that this node stored before a restart, and increments the share's version. Requests that are
 /// still in flight from before the restart then fail.
 ///
-/// If the read is stale, the compare-and-set fails and both are retried. If the key holds something
-/// other than a share, the node [stops](Context::fail).
+/// The share is read and then replaced by compare-and-set. If the read was stale, the compare-and-set fails and both
+/// are retried. If the key holds something other than a share, the node [stops](Context::fail).
 ///
 /// # Panics
 ///
@@ -52,11 +52,11 @@ pub async fn take_over(cx: &Context) -> Share {
     parse(cx.id(), Some(&stored_json), cx)
 }
 
-/// Replaces this node's share. Later reads by this node never see an older state of seq-kv.
+/// Replaces this node's share. Later reads by this node never see a state of seq-kv from before this write.
 ///
 /// # Panics
 ///
-/// Panics if a later incarnation of this node has taken over the share.
+/// Panics if a newer process of this node has taken over the share.
 pub async fn replace(old: Share, new: Share, cx: &Context) {
     let attempt = async |cx: &Context| cx.seq_kv().compare_and_set(cx.id(), old, new).await;
     match with_retries(cx, attempt).await {
@@ -92,10 +92,12 @@ pub async fn of(node: &str, cx: &Context) -> Share {
     read_share(node, cx).await
 }
 
-/// Parses the value of a node's key, and stops this node if it is not a share.
+/// Parses the value of a node's key, and stops this node if it is not a share. If the key does not exist (`stored_json`
+/// is `None`), returns the zero share.
 ///
-/// The seq-kv client would report such a value as a transient error, so the read would be retried forever. A stopped
-/// node sends no more messages, so the zero share that is returned in that case has no effect.
+/// Parsing is not left to the seq-kv client, because the client would report an invalid value as a transient error, and
+/// the read would be retried forever. For an invalid value, this function also returns the zero share. That has no
+/// effect, because a stopped node sends no more messages.
 fn parse(node: &str, stored_json: Option<&RawValue>, cx: &Context) -> Share {
     let Some(json) = stored_json else {
         return Share::default();

@@ -1,6 +1,6 @@
 //! Step 5: serve reads from a cache of the other nodes' totals, and refresh it periodically.
 //!
-//! **Wrong** if a node restarts, because it counts from zero again.
+//! **Wrong** if a node restarts, because its total starts again from zero and overwrites the total in seq-kv.
 
 use glomers::prelude::*;
 

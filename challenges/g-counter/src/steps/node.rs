@@ -31,7 +31,7 @@ pub enum Reply {
 /// The part of a node that differs between steps: how it updates and reads the sum.
 #[allow(
     async_fn_in_trait,
-    reason = "nodes are single-threaded, so no bound is missing"
+    reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
     /// Adds to the counter.

@@ -1,7 +1,7 @@
-//! Step 4: give each key a single writer, so that adds do not contend. A read now takes six messages.
+//! Step 4: give each key a single writer, so that adds do not contend. With three nodes, a read now takes six messages.
 //!
-//! **Wrong** if a node restarts, because it counts from zero again. If a node has several clients, a
-//! delayed write may also overwrite a newer one.
+//! **Wrong** if a node restarts, because its total starts again from zero and overwrites the total in seq-kv. If a node
+//! has several clients, a delayed write may also overwrite a newer one.
 
 use glomers::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Exhaustively explores the schedules of a small cluster.
+//! Exhaustively explores the schedules (orders of events) of a small cluster.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};

@@ -27,6 +27,7 @@ fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result
                 return body.clone();
             }
             if message["dest"] == "seq-kv" {
+                // Error code 20 means that the key does not exist, and 22 that a compare-and-set found another value.
                 let mut reply = match (body["type"].as_str().unwrap(), body["key"] == key) {
                     ("read", true) => json!({"type": "read_ok", "value": "foreign"}),
                     ("read", false) => json!({"type": "error", "code": 20}),

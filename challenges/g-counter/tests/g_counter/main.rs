@@ -1,4 +1,7 @@
 //! Tests the grow-only counter in simulation.
+//!
+//! Each node stores its own total in seq-kv, and caches the other nodes' totals. The *period* is the interval at which
+//! it refreshes that cache.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -79,7 +82,8 @@ fn partition_does_not_affect_the_counter() {
     });
 }
 
-/// Challenge 4 with local acknowledgement, where a killed node may lose its most recent adds.
+/// Challenge 4 with local acknowledgement: a node acknowledges an add before seq-kv has stored it, which saves
+/// messages.
 #[test]
 fn local_ack_mode_meets_lower_message_target() {
     for_each_seed(|seed| {
@@ -114,7 +118,8 @@ fn acknowledged_adds_survive_kills() {
 }
 
 /// Nodes restart faster than the network delivers messages, so writes from a killed process can arrive after writes
-/// from its successor.
+/// from its successor. If seq-kv accepted such a write, it would overwrite a newer total, and the checker would report
+/// lost adds.
 #[test]
 fn late_writes_from_a_killed_process_are_rejected() {
     for_seeds(100, |seed| {
@@ -123,7 +128,7 @@ fn late_writes_from_a_killed_process_are_rejected() {
             .latency(Latency::exponential(ms(300)))
             .nemesis(Kill::one().every(ms(150)))
             .run(load().rate(20.0).time_limit(secs(10)).concurrency(12));
-        // In some runs no add is acknowledged, so only the workload's verdict is checked.
+        // In some runs no add is acknowledged, which `assert_valid` would reject. Check only the counter's values.
         let workload_result = run.results().workload();
         assert_eq!(
             workload_result.verdict(),
@@ -185,7 +190,8 @@ fn concurrent_adds_are_batched() {
     });
 }
 
-/// The store replies after the request timeout, so requests are retried.
+/// At this latency, some replies from seq-kv arrive after the timeout, so writes are retried. The run is valid only if
+/// no add is counted twice.
 #[test]
 fn retried_write_is_applied_once() {
     for_each_seed(|seed| {
@@ -218,7 +224,8 @@ fn idle_counter_sends_no_periodic_messages() {
             .nodes(3, counter(Ack::SeqKv))
             .run(Load::of(workload::GCounter).rate(0.0).time_limit(secs(20)));
         run.assert_valid();
-        // Each of three nodes claims its own key at startup, and fetches the other two totals for the final read.
+        // At startup, each of the three nodes reads and then updates its own key. For the final read, it updates its
+        // key again and reads the other two. Each request to seq-kv costs two messages.
         let (startup_messages, refresh_messages) = (4, 2 + 2 * 2);
         assert_eq!(
             run.journal().servers.sent,

@@ -14,6 +14,8 @@ fn node(_: &Context) -> GCounter {
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
+    // `recovery` bounds the time from the end of a fault until full service. `failover` bounds the time until a
+    // majority serves requests while a minority is down or cut off.
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),
@@ -22,6 +24,8 @@ fn cluster_recovers_from_outages_within_time_bounds() {
     assert_recovers(&bounds, cluster, || Load::of(workload::GCounter));
 }
 
+/// A round trip takes 1.2 s, and the runtime's default timeout for a call is 1 s. Each `cas_ok` reply shows that seq-kv
+/// has stored a write.
 #[test]
 fn adds_are_stored_if_round_trips_exceed_the_call_timeout() {
     let run = Simulation::new(1)

@@ -5,7 +5,8 @@ use eddy_bench::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 
-/// Returns a swarm without link faults, because the nodes do not communicate with each other.
+/// Returns a swarm (a generator of random test configurations). It has no faults on the links between nodes, because
+/// the nodes do not communicate with each other.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::GCounter).without(&FaultKind::OF_LINKS)
 }
@@ -16,7 +17,7 @@ pub fn run(config: &Configuration) -> Run {
     simulation.run(config.load())
 }
 
-/// In some runs no add is acknowledged, so only safety is checked.
+/// In some runs no add is acknowledged, which `assert_valid` would reject. `assert_safe` does not require progress.
 #[test]
 fn sum_is_correct_under_random_faults() {
     swarm().for_each(10, |config| run(config).assert_safe());

@@ -10,14 +10,14 @@ use glomers::prelude::*;
 use crate::steps::node::{Set, Step, StepNode};
 
 /// The interval between gossip rounds. At 100 ms per hop, the median time for an element to reach all nodes is under a
-/// second, even if a partition forces the longest detour. DESIGN.md derives the value.
+/// second, even if a partition forces it to be relayed along a chain of nodes. DESIGN.md derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// A node that holds a replica of the set.
 pub type GSet = StepNode<Rounds>;
 
 impl GSet {
-    /// Creates a node with an empty set.
+    /// Creates a node with an empty set. `windows` sets the interval between gossip rounds.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         Self::from(Rounds(Dissemination::new(cx, windows)))
     }
@@ -29,10 +29,12 @@ pub struct Rounds(Dissemination<i64>);
 impl Step for Rounds {
     type Message = Gossip<i64>;
 
+    /// Queues an element that a client has added, so that a later round sends it to the other nodes.
     fn tell(&self, element: i64, _: &Context) {
         self.0.publish(element);
     }
 
+    /// Returns the elements in a message from another node.
     fn elements(&self, gossip: Gossip<i64>, cx: &Context) -> impl IntoIterator<Item = i64> {
         let delta = self.0.handle(cx.sender(), gossip);
         delta.into_iter().map(|(_, element)| element)

@@ -20,6 +20,7 @@ pub struct Once;
 impl Step for Once {
     type Message = Element;
 
+    /// Sends an element that a client has added to all other nodes.
     fn tell(&self, element: i64, cx: &Context) {
         for peer in cx.peers() {
             cx.send(peer, &Element { element });

@@ -1,8 +1,8 @@
 //! Computes the earliest time at which an element can reach all nodes, given the partitions of a run.
 //!
-//! A partition delays elements by an amount that no implementation can reduce. An element's latency is therefore
-//! the sum of this lower bound and the delay that the implementation adds. This module computes the lower bound
-//! from the history, by assuming that every node continuously sends everything to every other node.
+//! A partition delays elements by an amount that no implementation can reduce. An element's latency is therefore the
+//! sum of this lower bound and the delay that the implementation adds. This module computes the lower bound from the
+//! history, by assuming that every node continuously sends everything to every other node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +18,8 @@ pub const NODES: usize = 5;
 pub const HOP_LATENCY: Duration = Duration::from_millis(100);
 
 /// Returns three medians over all elements: the stable latency (the time until an element appears in every later read),
-/// its lower bound, and the difference between the two. Times are measured from the element's acknowledgement.
+/// its lower bound, and the difference between the two. The difference is computed for each element before the median
+/// is taken. Times are measured from the element's acknowledgement.
 pub fn median_latencies(run: &Run) -> [Duration; 3] {
     let partitions = Partitions::of(run);
     let last_miss_times = last_misses(run);

@@ -84,7 +84,7 @@ fn partitioned_run_meets_latency_and_message_targets() {
 }
 
 /// In a ring partition, every node can reach only two neighbors. Elements must be relayed along the ring instead of
-/// through the hub node.
+/// through the hub, the one node that normally relays all of them.
 #[test]
 fn ring_partition_keeps_median_latency_under_one_second() {
     for_each_seed(|seed| {
@@ -160,8 +160,8 @@ fn kills(run: &Run) -> Vec<(usize, Duration)> {
         .collect()
 }
 
-/// A killed node loses the elements that it has acknowledged but not yet sent. Those elements are at most one gossip
-/// round old.
+/// A killed node loses the elements that it has acknowledged but not yet sent. Those elements are at most one `ROUND`
+/// old, which is the interval at which nodes send their new elements.
 #[test]
 fn kill_loses_only_elements_from_the_last_round() {
     for_each_seed(|seed| {

@@ -6,8 +6,8 @@ use eddy_bench::workload;
 use g_set::GSet;
 use glomers::prelude::*;
 
-/// Returns a swarm with all faults except crashes. A crash would lose the elements that the node has not replicated
-/// yet.
+/// Returns a swarm (a generator of random test configurations) with all faults except crashes. A crash would lose the
+/// elements that the node has not replicated yet.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::GSet)
         .nodes(1..=9)
@@ -16,6 +16,7 @@ pub fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
+/// Runs the hardened solution in the given configuration, with a random interval between gossip rounds.
 pub fn run(config: &Configuration) -> Run {
     let windows = Windows::every(ms(config.rng().random_range(1..1000)));
     config

@@ -1,4 +1,5 @@
-//! A shard's journal: a single ordered sequence of the messages for all of the shard's keys.
+//! The journal of a shard. A *shard* is a group of keys with one leader, and its *journal* is a single ordered sequence
+//! of the messages for all of those keys.
 //!
 //! A replica is always a prefix of its leader's journal, so a single number, its length, acknowledges the messages of
 //! all keys. The log of a key is derived from the committed part: the key's *n*-th committed message has offset *n*.
@@ -20,7 +21,7 @@ pub struct Entry {
     pub key: Rc<str>,
     /// The client's message.
     pub msg: Value,
-    /// The member that received the request from the client.
+    /// The node that received the request from the client, with its incarnation number (which counts its starts).
     pub origin: Member,
     /// The sequence number of the request, counted per origin and shard, starting at 1.
     pub number: u64,
@@ -49,7 +50,7 @@ impl From<Entry> for Record {
 /// The request and the offset of an entry that has just been committed.
 #[derive(Debug, PartialEq, Eq)]
 pub struct CommittedEntry {
-    /// The member that received the request from the client.
+    /// The node and incarnation that received the request from the client.
     pub origin: Member,
     /// The sequence number of the request.
     pub number: u64,

@@ -1,4 +1,4 @@
-//! Leadership records: which node leads a shard, and which nodes are in sync with it.
+//! Leadership records: which node leads a shard (a group of keys), and which nodes are in sync with that leader.
 //!
 //! All nodes must agree on these records, so they live in lin-kv. A change is a compare-and-set on the version that the
 //! proposer last saw, so only one of two concurrent changes succeeds. PacificA (Lin et al., 2008) and Kafka's
@@ -38,7 +38,7 @@ impl From<Member> for (usize, u64) {
 pub struct Leadership {
     /// Incremented on every change to the record.
     pub version: u64,
-    /// Incremented on every leader change. Within an epoch the leader's journal only grows.
+    /// Incremented on every leader change. Within an epoch, the leader's journal (its sequence of entries) only grows.
     pub epoch: u64,
     /// The only member that may append new entries to the journal.
     pub leader: Member,
@@ -137,9 +137,9 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     .await
 }
 
-/// Applies a proposal in lin-kv and returns the resulting record. The result is `proposal.to`, unless `proposal.from`
-/// was outdated. On success, the outcome is final: the change has either been made or never will be. Transient errors
-/// are retried without limit.
+/// Applies a proposal in lin-kv and returns the resulting record. The result is `proposal.to` if `proposal.from` was
+/// still current, and otherwise the newer record that lin-kv holds. In both cases the outcome is final: the change has
+/// either been made or never will be. Transient errors are retried without limit.
 ///
 /// # Errors
 ///

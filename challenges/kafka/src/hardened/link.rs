@@ -15,16 +15,17 @@ pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 /// How long a link may be idle before it sends a heartbeat, which requests an acknowledgement.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// How long an acknowledgement may be overdue, beyond two round trips, before the peer is suspected. Requests that
+/// The peer is suspected once a message has been unacknowledged for this duration plus two round trips. Requests that
 /// depend on a suspected peer are held back.
 const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 
-/// How long a peer may go without acknowledging anything, beyond two round trips, before it is considered dead.
+/// The peer is considered dead once it has acknowledged nothing for this duration plus two round trips.
 pub const DEAD_AFTER: Duration = Duration::from_secs(1);
 
-/// Round-trip samples are capped at the current average plus this duration. With this cap, an acknowledgement delayed
-/// by a partition or a pause delays the next failover by at most a quarter of this time. A lower cap would adapt more
-/// slowly to a network that really is slow.
+/// Round-trip samples are capped at the current average plus this duration. An acknowledgement that was held up by a
+/// partition or a pause then postpones the next failover by at most a quarter of this duration: a sample has a weight
+/// of 1/8 in the average, and a failover waits for two round trips. A lower cap would adapt more slowly to a network
+/// that really is slow.
 const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 
 /// The maximum number of unacknowledged messages whose send times are tracked.
@@ -33,20 +34,22 @@ const MAX_UNACKED_MESSAGES: usize = 64;
 /// This node's end of the connection to one peer.
 #[derive(Debug)]
 pub struct Link {
-    /// The peer's incarnation, or 0 before its first message.
+    /// The peer's incarnation number, which increases on every restart. It is 0 before the peer's first message.
     pub incarnation: u64,
     /// The highest message number received.
     pub highest_received: u64,
-    /// The keys whose committed offsets the peer has not acknowledged. Each key maps to the number of the first message
-    /// that carried its offset. Every later message repeats the offset until the peer acknowledges it.
+    /// The keys with a consumer's committed offset that the peer has not acknowledged. Each key maps to the number of
+    /// the first message that carried its offset, or to `None` if the offset has not been sent yet. Every later message
+    /// repeats the offset until the peer acknowledges it.
     pub unacked_offsets: BTreeMap<Rc<str>, Option<u64>>,
     /// The retransmission timer for `unacked_offsets`.
     pub offsets_retry: RetryTimer,
     /// Keys whose committed offsets came from a third node. That node may crash before the peer hears from it, so this
     /// node relays them. The offsets are piggybacked on the next message that requests an acknowledgement.
     pub relayed_offsets: BTreeSet<Rc<str>>,
-    /// The shards for which the peer may have an outdated leadership record.
+    /// The shards (groups of keys) for which the peer may have an outdated record of the leader and replicas.
     pub stale_leaderships: BTreeSet<usize>,
+    /// The number of the latest outgoing message that requested an acknowledgement.
     latest_number: u64,
     /// The number and send time of each unacknowledged message.
     unacked_messages: VecDeque<(u64, Instant)>,
@@ -55,10 +58,11 @@ pub struct Link {
     /// When the peer's current incarnation was first heard from, or when the link was created.
     first_heard_at: Instant,
     round_trip: Duration,
-    /// The deadline for sending the next message.
+    /// The deadline for sending the next message, or `None` if no message is scheduled.
     send_at: Option<Instant>,
-    /// The time by which a client of this node needs the peer's reply.
+    /// The time by which a client of this node needs the peer's reply, or `None` if no client is waiting.
     reply_at: Option<Instant>,
+    /// When the link last had a request, in either direction.
     last_request_at: Option<Instant>,
     heartbeat_at: Instant,
     owes_ack: bool,
@@ -103,14 +107,15 @@ impl Link {
         self.send_at = Some(self.send_at.map_or(at, |scheduled_at| scheduled_at.min(at)));
     }
 
-    /// Schedules a message for `send_at` or earlier, with a reply by `reply_at`.
+    /// Schedules a message for `send_at` or earlier. The message asks the peer to reply by `reply_at`.
     pub fn request_by(&mut self, send_at: Instant, reply_at: Instant) {
         self.send_by(send_at);
         self.reply_at = Some(self.reply_at.map_or(reply_at, |at| at.min(reply_at)));
     }
 
-    /// Schedules a message that must be answered within `budget`. Each side may spend half of the budget on batching.
-    /// If the link has had no recent requests, waiting would gain nothing, so the message is sent immediately.
+    /// Schedules a message that must be answered within `budget`. Each of the two nodes may spend half of that time
+    /// waiting for more data to batch. If the link has had no recent requests, waiting would gain nothing, so the
+    /// message is sent immediately.
     pub fn request_within(&mut self, budget: Duration, now: Instant) {
         let is_busy = self.last_request_at.is_some_and(|at| now - at < 4 * budget);
         self.last_request_at = Some(now);
@@ -163,7 +168,7 @@ impl Link {
         self.owes_ack
     }
 
-    /// Returns the number for a message that is sent now and requests an acknowledgement.
+    /// Assigns the next number to an outgoing message that requests an acknowledgement, and records its send time.
     pub fn next_number(&mut self, now: Instant) -> u64 {
         self.latest_number += 1;
         self.heartbeat_at = now + HEARTBEAT_INTERVAL;
@@ -186,7 +191,7 @@ impl Link {
         (self.send_at, self.reply_at) = (None, None);
     }
 
-    /// Starts or stops the retransmission timer for committed offsets.
+    /// Starts or stops the retransmission timer for committed offsets. `made_progress` resets its backoff.
     pub fn update_offsets_retry(&mut self, made_progress: bool, now: Instant) {
         let has_unacked = self.unacked_offsets.values().any(Option::is_some);
         self.offsets_retry

@@ -1,6 +1,8 @@
-//! The hardened solution: in-sync replicas, with each shard's leader and replicas recorded in lin-kv.
+//! The hardened solution. Keys are grouped into *shards*. Each shard has a leader and a set of *in-sync replicas*,
+//! which must store a message before it is committed. The leader and the replicas are recorded in lin-kv.
 //!
-//! The broker is a state machine without I/O. This file connects it to timers, the network and lin-kv.
+//! A node's logic is in its *broker*, a state machine without I/O. This file connects it to timers, the network and
+//! lin-kv.
 //!
 //! A send takes this path:
 //!
@@ -49,11 +51,12 @@ const REFUSE_AFTER: Duration = Duration::from_millis(900);
 /// longer.
 const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// How long a node waits after starting before it sends anything, unless it receives a message first. The other nodes
-/// may not be running yet, and Maelstrom aborts a run if a message is sent to such a node.
+/// How long a node waits after starting before it sends anything. The other nodes may not be running yet, and Maelstrom
+/// aborts a run if a message is sent to such a node. The wait ends early if a request arrives.
 const STARTUP_DELAY: Duration = Duration::from_millis(100);
 
-/// Delay before the node tries again to register its incarnation after an error from lin-kv.
+/// On every start, a node registers a new *incarnation* of itself in lin-kv. After an error, it waits this long before
+/// it tries again.
 const START_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The requests of clients and other brokers.
@@ -106,12 +109,15 @@ pub struct Kafka {
     broker: RefCell<Broker>,
     /// Whether lin-kv has registered this incarnation. Until then, the node sends nothing to its peers.
     is_started: Cell<bool>,
+    /// Notified when the broker has started.
     start_signal: Notify,
     /// Notified when a message arrives before the broker has started.
     first_message_signal: Notify,
     /// Notified when the broker's next deadline moves to before `timer_deadline`.
     timer_changed: Notify,
+    /// The time until which the timer task sleeps, or `None` while it is not sleeping.
     timer_deadline: Cell<Option<Instant>>,
+    /// Notified when the broker has a *proposal*: a change of a shard's leader or replicas, to be submitted to lin-kv.
     proposal_signal: Notify,
 }
 
@@ -255,7 +261,8 @@ impl Kafka {
 
 impl Node for Kafka {
     type Request = Request;
-    /// Brokers do not reply to each other: acknowledgements are piggybacked on the next batch.
+    /// A batch from another broker gets no reply (`None`), because its acknowledgement is piggybacked on the next batch
+    /// in the other direction.
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {

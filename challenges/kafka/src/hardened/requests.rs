@@ -1,8 +1,8 @@
-//! Tracks the unanswered `send` requests from this node's clients for one shard.
+//! Tracks the unanswered `send` requests from this node's clients for one shard (a group of keys with one leader).
 //!
 //! A request is *held* until the shard's leader is reachable. It is *in flight* once it has been assigned a sequence
-//! number, and from then on it may be in a journal. A held request can be withdrawn, and then definitely has no effect.
-//! A request in flight is retried until it is committed.
+//! number, and from then on the leader may have stored it. A held request can be withdrawn, and then definitely has no
+//! effect. A request in flight is retried until it is committed.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -122,8 +122,8 @@ impl Requests {
     ///
     /// # Panics
     ///
-    /// Panics if the request is not the oldest one in flight. The journal holds an origin's requests in order and
-    /// without duplicates, so answering any other request would give a client the offset of another message.
+    /// Panics if the request is not the oldest one in flight. The leader commits the requests of each origin node in
+    /// order and without duplicates, so answering any other request would give a client the offset of another message.
     pub fn resolve(&mut self, number: u64, offset: u64) {
         assert_eq!(
             number,

@@ -31,8 +31,8 @@ impl Settings {
         }
     }
 
-    /// Returns the minimum number of in-sync replicas for a commit. It is two, so that one may fail, unless `replicas`
-    /// is 1.
+    /// Returns the minimum number of in-sync replicas for a commit. It is normally 2, so that a message survives the
+    /// failure of one node. If `replicas` is 1, the minimum is 1 too.
     pub(crate) fn quorum(&self) -> usize {
         self.replicas.min(2)
     }

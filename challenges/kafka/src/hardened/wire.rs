@@ -1,5 +1,8 @@
 //! The single message type between brokers, which carries all pending data.
 //!
+//! Keys are grouped into *shards*, and the entries of a shard form its *journal*. A shard's *leadership record* names
+//! its leader and in-sync replicas. Each change of leader starts a new *epoch*.
+//!
 //! A message may be lost, duplicated or reordered. Entries and requests are numbered, acknowledgements are cumulative,
 //! and committed offsets are merged by maximum. A message describes the sender's state at the time of sending, and the
 //! receiver never assumes that this state is still current.
@@ -19,12 +22,13 @@ pub type ByShard<T> = Vec<(usize, T)>;
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Batch {
-    /// The sender's incarnation.
+    /// The sender's incarnation number, which increases on every restart.
     pub incarnation: u64,
     /// The receiver's incarnation, or 0 if the sender does not know it. A message for an earlier incarnation is
     /// ignored.
     pub to_incarnation: u64,
-    /// The number of this message, if it requests an acknowledgement. Pure acknowledgements are not numbered.
+    /// The number of this message, if it requests an acknowledgement. A message that contains only acknowledgements has
+    /// no number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub number: Option<u64>,
     /// A cumulative acknowledgement: the highest message number that the sender has received on this link.
@@ -77,7 +81,7 @@ impl Batch {
     }
 }
 
-/// Journal entries and the commit count, sent from a leader to a follower.
+/// Journal entries and the number of committed entries, sent from a leader to a follower.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct AppendEntries {
     /// The version of the leader's leadership record at the time of sending.
@@ -93,7 +97,7 @@ pub struct AppendEntries {
     pub entries: Vec<Entry>,
     /// The number of committed entries in the leader's journal.
     pub committed: usize,
-    /// Whether a member was joining the in-sync replicas, in which case every commit also needs that member's
+    /// Whether a node was joining the in-sync replicas at the time of sending. Every commit then also needs that node's
     /// acknowledgement.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joining: bool,
@@ -128,6 +132,6 @@ pub struct Ack {
 pub struct ForwardedRequests {
     /// The sequence number of the first request. The remaining requests are numbered consecutively.
     pub first: u64,
-    /// The key and the message of each request.
+    /// The key of each request, and the client's message to append to that key's log.
     pub requests: Vec<(Rc<str>, Value)>,
 }

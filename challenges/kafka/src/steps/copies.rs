@@ -1,9 +1,10 @@
 //! Beyond the challenge: replicate each message to all nodes before it is acknowledged.
 //!
-//! A restarted leader recovers its logs from the replicas, but no send succeeds while a node is down.
+//! As in step 4, each key has a leader that assigns its offsets. A restarted leader recovers its logs from the
+//! replicas, but no send succeeds while a node is down.
 //!
-//! This is safe if only one node crashes at a time, and if no message from a crashed process arrives
-//! after its node has restarted. The hardened solution numbers incarnations to detect such messages.
+//! This is safe if only one node crashes at a time, and if no message from a crashed process arrives after its node has
+//! restarted. The hardened solution numbers each start of a node to detect such messages.
 
 use std::collections::BTreeMap;
 
@@ -74,13 +75,13 @@ async fn replicate(node: &NodeId, key: &Key, msg: &Value, logs: &Logs, cx: &Cont
     Ok(())
 }
 
-/// A replica's reply to `Copy`.
+/// A replica's reply to `Request::Copy`, with the length of its log.
 #[derive(Deserialize)]
 struct CopyOk {
     length: u64,
 }
 
-/// A replica's reply to `Logs`.
+/// A replica's reply to `Request::Logs`.
 #[derive(Deserialize)]
 struct LogsOk {
     logs: BTreeMap<Key, Vec<Value>>,

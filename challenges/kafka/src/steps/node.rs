@@ -10,7 +10,7 @@ use crate::steps::logs::{Key, Logs, MessagesByKey, Offsets};
 /// The part of a node that differs between steps: where the logs are stored.
 #[allow(
     async_fn_in_trait,
-    reason = "nodes are single-threaded, so no bound is missing"
+    reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
     /// Appends a message to a log, and returns its offset. `logs` holds this node's in-memory logs.
@@ -20,7 +20,7 @@ pub trait Step: 'static {
     async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<MessagesByKey>;
 }
 
-/// The requests of clients. `Copy` and `Logs` come from other nodes.
+/// A request from a client or another node. Only nodes send `Copy` and `Logs`.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -48,7 +48,7 @@ pub enum Request {
     Logs,
 }
 
-/// The replies to clients. `CopyOk` and `LogsOk` go to other nodes.
+/// A reply to a client or another node. Only nodes receive `CopyOk` and `LogsOk`.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -63,7 +63,7 @@ pub enum Reply {
     ListCommittedOffsetsOk {
         offsets: Offsets,
     },
-    /// Reports the length of the replica.
+    /// Reports the length of this node's replica of the log.
     CopyOk {
         length: u64,
     },
@@ -76,8 +76,8 @@ pub enum Reply {
 pub struct StepNode<S> {
     step: S,
     logs: Logs,
-    /// The offsets that were committed at this node. The steps do not replicate them, so a consumer
-    /// that moves to another node starts over.
+    /// The offsets that consumers have committed at this node. The steps do not replicate them, so a consumer that
+    /// moves to another node starts over.
     committed: RefCell<Offsets>,
 }
 
@@ -119,7 +119,7 @@ impl<S: Step> Node for StepNode<S> {
             },
             Request::Poll { offsets } => {
                 let mut msgs = step.poll(offsets, logs, cx).await?;
-                // Omit empty lists, because Maelstrom's checker crashes if a key appears only with empty lists.
+                // Omit empty lists, because Maelstrom's checker crashes if all polls of a key return an empty list.
                 msgs.retain(|_, messages| !messages.is_empty());
                 Reply::PollOk { msgs }
             }

@@ -39,6 +39,7 @@ fn assert_step_survives(step: Variant, traffic: Traffic) {
     assert_survives_unless_vacuous(swarm, traffic, is_vacuous, |config| run_step(config, step));
 }
 
+/// The kill does not come from the adversary: `crate::swarm::run` adds one at a random time.
 #[test]
 fn in_sync_strategy_survives_adversary_and_one_kill() {
     assert_survives_unless_vacuous(

@@ -1,4 +1,4 @@
-//! Exhaustive search over all schedules of a small cluster.
+//! Exhaustive search over all schedules (orders of events) of a small cluster.
 
 use std::time::Duration;
 
@@ -11,10 +11,12 @@ use kafka::{Kafka, Settings};
 
 use crate::analysis;
 
-/// The checker's `Unseen` error is ignored, because the run is so short that a message may never be polled.
+/// The run is so short that the message may never be polled. The test therefore ignores two errors of the checker:
+/// `Unseen` (a message was never polled) and `EmptyTransactionGraph` (there was nothing to check).
 #[test]
 fn logs_stay_consistent_under_every_schedule() {
     let scope = Scope::new();
+    // Long test runs, such as `make sim`, explore a larger scope.
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
     let exploration = explore(&scope, |schedule| {
         // Disable batching.

@@ -1,5 +1,6 @@
-//! Tests of behavior under faults. Acknowledged messages stay in their logs, in order and without duplicates. Refused
-//! messages have no effect. All sends succeed again after the faults have ended.
+//! Tests of behavior under faults. Acknowledged messages stay in their logs, in order and without duplicates. A
+//! *refused* send, which is one that fails with a definite error, has no effect. All sends succeed again after the
+//! faults have ended.
 
 use std::time::Duration;
 
@@ -19,12 +20,13 @@ use super::{
     one_replica,
 };
 
-/// Runs for 20 s, with no faults in the last 6 s. Asserts that the run is valid and that all requests in the last 3 s
-/// succeed.
+/// Runs for 20 s, with no faults in the last 6 s. Asserts that the run is valid, so that no message was lost,
+/// duplicated or reordered. Also asserts that all requests in the last 3 s succeed.
 fn run_and_check(nodes: usize, rate: f64, simulation: Simulation) -> Run {
     run_and_check_for(secs(20), nodes, rate, simulation)
 }
 
+/// Does the same as `run_and_check`, but runs for `time_limit` instead of 20 s.
 fn run_and_check_for(time_limit: Duration, nodes: usize, rate: f64, simulation: Simulation) -> Run {
     let load = load(nodes, rate)
         .time_limit(time_limit)
@@ -135,7 +137,7 @@ fn acknowledged_messages_survive_a_leader_crash() {
     }
 }
 
-/// A node that resumes after a pause does not know that it has been replaced.
+/// Pauses are dangerous because a leader that resumes still acts as the leader, although it may have been replaced.
 #[test]
 fn pauses_cause_no_loss_or_duplicates() {
     for nodes in [2, 3] {
@@ -161,8 +163,8 @@ fn lost_duplicated_and_reordered_messages_are_tolerated() {
     });
 }
 
-/// Two in-sync replicas are silent. The third is killed during its takeover, before another node can join. The silent
-/// replicas have not missed any committed entry.
+/// `n2` and then `n0` are paused, so `n1` suspects both and takes over. `n1` is killed before another node can join it
+/// as an in-sync replica. No acknowledged message may be lost, because the paused replicas have all committed entries.
 #[test]
 fn leader_crash_during_takeover_loses_no_acks() {
     for_each_seed(|seed| {
@@ -223,7 +225,7 @@ fn combined_faults_cause_no_loss_or_duplicates() {
 }
 
 /// All in-sync replicas are killed at once. The guarantee in DESIGN.md does not cover this case, and messages are lost.
-/// After the restart the shards stay unavailable, so that no offset is reused.
+/// After the restart all sends are refused, so that no offset is reused.
 #[test]
 fn full_cluster_crash_does_not_reuse_offsets() {
     for nodes in [2, 3] {
@@ -244,7 +246,8 @@ fn full_cluster_crash_does_not_reuse_offsets() {
     }
 }
 
-/// Asserts that the run has no errors other than lost messages.
+/// Asserts that the run has no errors other than lost messages, which rules out reused offsets. Also asserts that sends
+/// were refused within a second.
 fn assert_only_loss_errors(run: &Run) {
     assert!(run.failure().is_none());
     let errors: Vec<_> = analysis(run).errors().keys().collect();
@@ -277,8 +280,8 @@ fn single_replica_serves_both_halves_of_a_partition() {
     });
 }
 
-/// With one replica, the messages of a killed leader are lost. Its shard stays unavailable after the restart, so that
-/// no offset is reused.
+/// With one replica, the messages of a killed leader are lost. Its keys stay unavailable after the restart, so that no
+/// offset is reused.
 #[test]
 fn single_replica_crash_does_not_reuse_offsets() {
     for_each_seed(|seed| {

@@ -57,7 +57,8 @@ fn analysis(run: &Run) -> &LogAnalysis {
     analysis.expect("the workload is kafka")
 }
 
-/// Returns the invocation and completion of every client request. The workload's `crash` operations are excluded.
+/// Returns the invocation and completion of every client request. The workload's `crash` operations are excluded,
+/// because they simulate the crash of a client.
 fn requests(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
     let pairs = run.history().pairs();
     let pairs = pairs.filter(|(invocation, _)| invocation.is_client() && invocation.f != "crash");
@@ -68,6 +69,7 @@ fn requests(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
 #[derive(Debug, Default)]
 struct Outcomes {
     ok: usize,
+    /// Operations that failed with a definite error, and so had no effect.
     refused: usize,
     unknown: usize,
 }
@@ -95,7 +97,7 @@ fn node_of(operation: &Operation, nodes: usize) -> usize {
     }
 }
 
-/// Asserts that every request to `target_nodes` invoked in `from..to` succeeded.
+/// Asserts that a request succeeded if it was sent to one of `target_nodes` between the times `from` and `to`.
 fn assert_all_ok(run: &Run, nodes: usize, target_nodes: &[usize], from: Duration, to: Duration) {
     let window = from..to;
     let mut count = 0;

@@ -9,7 +9,7 @@ use eddy_bench::history::Kind;
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Run};
 
-/// Returns a load at the challenges' rate that runs just long enough to measure the costs.
+/// Returns a load at the challenges' rate of 1,000 ops/s. It lasts just long enough to measure messages and latency.
 fn full_load(nodes: usize) -> Load {
     load(nodes, 1000.0).time_limit(secs(8))
 }

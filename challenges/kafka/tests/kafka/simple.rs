@@ -60,6 +60,7 @@ fn offsets_committed_during_a_partition_reach_every_node() {
 
 #[test]
 fn messages_survive_random_faults_except_kills_and_duplication() {
+    // A swarm generates a random cluster, load and set of faults from each seed.
     let swarm = Swarm::of(workload::Kafka)
         .nodes(2..=5)
         .rate(50.0..=200.0)

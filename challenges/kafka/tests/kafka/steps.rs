@@ -72,7 +72,7 @@ fn later_steps_are_valid_on_two_nodes() {
     }
 }
 
-/// Maelstrom's checker crashes if a key appears in polls, but never with a message.
+/// Maelstrom's checker crashes if all polls of a key return an empty list.
 #[test]
 fn poll_omits_keys_without_messages() {
     let poll = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "poll", "offsets": {"a": 0}}}"#;
@@ -101,7 +101,7 @@ fn poll_omits_keys_without_messages() {
     }
 }
 
-/// Runs three nodes, and kills the first node for `downtime`.
+/// Runs three nodes. Kills the first node at 2 s, and restarts it after `downtime`.
 fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
     let kill = Kill::of(Target::Node(0)).between(secs(2), secs(2) + downtime);
     let run = cluster(seed, 3, strategy)
@@ -111,7 +111,7 @@ fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
     run
 }
 
-/// Returns how many sends were acknowledged from 1.5 s after the kill until the restart.
+/// Returns how many sends were acknowledged from 1.5 s after the kill until the restart, given a downtime of 4 s.
 fn sends_acked_during_outage(run: &Run) -> usize {
     let completions = requests(run).map(|(_, completion)| completion);
     let sends =

@@ -6,8 +6,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 
-/// Returns a swarm without kills. [`run`] adds a single kill, because two replicas can tolerate only one crash at a
-/// time.
+/// Returns a swarm (a generator of random test configurations) without kills. The solution tolerates only one crash at
+/// a time, so [`run`] adds a single kill instead.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Kafka)
         .nodes(2..=5)

@@ -15,8 +15,8 @@ use crate::steps::node::{Step, StepNode, try_into_i64};
 /// The sum of the adds that one origin has accepted.
 ///
 /// The classic PN-Counter keeps one sum of additions and one of subtractions, and merges each by taking the maximum.
-/// This counter instead keeps one total per origin, and uses sequence numbers to identify the latest. A total has 128
-/// bits, so that 64-bit adds cannot overflow it.
+/// This counter instead keeps one total per origin, and relies on the sequence numbers of the `dissemination` crate to
+/// identify the latest version. A total has 128 bits, so that 64-bit adds cannot overflow it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Total(i128);
@@ -31,15 +31,15 @@ impl Item for Total {
 }
 
 /// The interval between gossip rounds. At 100 ms per hop, an addition reaches all nodes within 0.7 s. Even if a
-/// partition forces the longest detour, the median latency is under a second. The DESIGN.md of `g-set` derives the
-/// value.
+/// partition forces totals to be relayed along a chain of nodes, the median latency is under a second. The DESIGN.md of
+/// `g-set` derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// A node that holds a replica of the counter.
 pub type PnCounter = StepNode<Rounds>;
 
 impl PnCounter {
-    /// Creates a node whose counter starts at 0.
+    /// Creates a node whose counter starts at 0. `windows` sets the interval between gossip rounds.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         StepNode(Rounds {
             own_total: Cell::new(0),
@@ -76,6 +76,7 @@ impl Step for Rounds {
         try_into_i64(self.wide_value()).expect("the counter fits in 64 bits")
     }
 
+    /// Returns the counter as a 128-bit integer, which holds sums that are too large for `value`.
     fn wide_value(&self) -> i128 {
         let other_totals = self.other_totals.borrow();
         self.own_total.get()
@@ -85,7 +86,7 @@ impl Step for Rounds {
                 .sum::<i128>()
     }
 
-    /// Returns the counter's value and the latest known total of each node.
+    /// Returns the counter's value and, for each node, the sum of its origins' latest known totals.
     fn state(&self, cx: &Context) -> Value {
         let mut totals = BTreeMap::from([(cx.id(), self.own_total.get())]);
         for (origin, Total(total)) in &*self.other_totals.borrow() {

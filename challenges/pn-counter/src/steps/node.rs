@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 /// A replication strategy. Each step of the lesson implements this trait.
 #[allow(
     async_fn_in_trait,
-    reason = "nodes are single-threaded, so no bound is missing"
+    reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
     /// The body of the `gossip` messages that nodes exchange.

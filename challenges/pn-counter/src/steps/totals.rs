@@ -1,7 +1,7 @@
 //! Step 3: each node periodically sends the sum of its own clients' changes. A lost or duplicated message is harmless,
 //! because each total replaces the previous one.
 //!
-//! **Wrong** if a node restarts, because its new total overwrites the old one.
+//! **Wrong** if a node restarts: its total starts again from zero, and overwrites the total that its peers had stored.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule of a few events in a small cluster.
+//! Exhaustive search: explores every schedule (possible order) of a few events in a small cluster.
 
 use dissemination::Windows;
 use eddy_bench::simulation::Load;
@@ -11,6 +11,7 @@ use pn_counter::{PnCounter, ROUND};
 #[test]
 fn sum_is_correct_under_every_schedule() {
     let scope = Scope::new().timeouts(1);
+    // Long test runs, such as `make sim`, explore a larger scope.
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
         let make_node = |cx: &Context| PnCounter::new(cx, Windows::every(ROUND));

@@ -106,8 +106,8 @@ fn paused_node_catches_up() {
     });
 }
 
-/// An add that a node replicated before it was killed is counted exactly once, even if the node accepts more adds after
-/// its restart.
+/// A node replicates its adds once per `ROUND`, so a kill may lose the adds since the last round. Every earlier add is
+/// counted exactly once, even if the node accepts more adds after its restart.
 #[test]
 fn kill_loses_only_adds_from_the_last_round() {
     for_each_seed(|seed| {

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 
 use crate::controlled_node::ControlledNode;
 
-/// Sends a client's request and returns the body of the reply. Earlier messages are dropped.
+/// Sends a client's request and returns the body of the reply. Discards any messages that the node sends before the
+/// reply.
 fn call(node: &mut ControlledNode, mut request: Value) -> Value {
     request["msg_id"] = json!(1);
     node.send("c1", request);

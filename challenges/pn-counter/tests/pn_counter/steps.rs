@@ -21,7 +21,8 @@ fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// Runs `commands` on two nodes, and returns their final values.
+/// Runs `commands` on two nodes, and returns the distinct values of their final reads. A single value means that the
+/// nodes agree.
 fn final_values(commands: &str, strategy: Strategy) -> BTreeSet<i64> {
     let node_names = ["n0", "n1"].map(str::to_owned);
     let schedule = Schedule::parse(commands, &node_names).expect("the schedule is valid");

@@ -64,6 +64,7 @@ pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
         Process::Client(process) => process as usize % NODES == killed_node,
         _ => false,
     };
+    // The adds *at risk* are those that the kill may lose. The initial 0 covers the case in which all of them are lost.
     let (mut base_sum, mut adds_at_risk) = (0, vec![0]);
     for (add, ack) in successful_ops(run, "add") {
         if is_on_killed_node(add) && ack.time <= kill_time && ack.time + loss_window > kill_time {

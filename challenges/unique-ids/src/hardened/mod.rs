@@ -2,8 +2,8 @@
 //! remember which IDs it issued before a restart.
 //!
 //! An ID consists of a timestamp and an *issuer*, which combines the node's index with its incarnation number. Issuers
-//! are distinct, and no issuer uses a timestamp twice, so IDs are unique without any coordination. DESIGN.md derives
-//! the width of each part.
+//! are distinct, apart from the negligible chance that a node picks the same number twice. No issuer uses a timestamp
+//! twice, so IDs are unique without any coordination. DESIGN.md derives the width of each part.
 
 use glomers::prelude::*;
 

@@ -1,4 +1,5 @@
-//! Step 3: use the wall clock instead of a counter, because time advances while a node is down.
+//! Step 3: use the wall clock instead of a counter, because a counter starts over after a restart and the clock does
+//! not.
 //!
 //! **Wrong**: two requests in the same millisecond get the same ID.
 

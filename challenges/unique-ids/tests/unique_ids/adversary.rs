@@ -7,6 +7,7 @@ use unique_ids::Strategy;
 
 use crate::attack::{Traffic, assert_survives};
 
+/// Runs a step against the adversary in random test configurations (a *swarm*), and asserts that its IDs are unique.
 fn assert_step_survives(step: Strategy, excluded_faults: &[FaultKind]) {
     let swarm = crate::swarm()
         .rate(50.0..=100.0)

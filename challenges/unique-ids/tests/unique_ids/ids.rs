@@ -79,6 +79,8 @@ fn run_in_virtual_time(test: impl AsyncFnOnce()) {
     runtime.block_on(async { test().await });
 }
 
+/// An ID has 32 hex digits: 12 for the time in milliseconds, 4 for a counter, 4 for the node's index, and 12 for the
+/// *incarnation*, a random number that the node picks every time it starts.
 #[test]
 fn id_contains_time_count_and_node() {
     run_in_virtual_time(async || {

@@ -174,6 +174,7 @@ fn paused_node_answers_in_order_after_resuming() {
 #[test]
 fn ids_are_unique_under_every_schedule() {
     let scope = Scope::new().crashes(1);
+    // Long test runs, such as `make sim`, explore a larger scope.
     let scope = scope.or_in_sim(|scope| scope.crashes(2));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::UniqueIds)
@@ -185,6 +186,8 @@ fn ids_are_unique_under_every_schedule() {
     exploration.assert_exhausted();
 }
 
+/// Returns a swarm (a generator of random test configurations). It has no faults on the links between nodes, because
+/// the nodes do not communicate with each other.
 fn swarm() -> Swarm {
     Swarm::of(workload::UniqueIds)
         .rate(100.0..=1000.0)

@@ -36,12 +36,13 @@ fn with_restart_and_clock_skew(simulation: Simulation) -> Simulation {
 
 fn run(strategy: Strategy, add_faults: AddFaults, seed: Seed) -> Run {
     let simulation = Simulation::new(seed).nodes(3, move |cx: &Context| strategy.node(cx));
-    // Clients block on a crashed node, so many are needed to sustain the rate.
+    // Clients block on a crashed node, so sustaining the rate takes many clients.
     add_faults(simulation).run(load().rate(1000.0).concurrency(300))
 }
 
 #[test]
 fn later_steps_fix_duplicate_ids_of_earlier_steps() {
+    // Each row has a step, the faults under which it issues duplicate IDs, and a later step that survives those faults.
     let steps: [(Strategy, AddFaults, Strategy); 4] = [
         (Strategy::Count, no_faults, Strategy::Simple),
         (Strategy::Simple, with_restart, Strategy::Timestamp),

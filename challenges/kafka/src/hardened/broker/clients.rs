@@ -1,4 +1,7 @@
 //! Handles client requests: sends, polls, and consumers' committed offsets.
+//!
+//! A *committed message* is one that has been replicated and has its final offset. A *committed offset* is unrelated:
+//! it records how far consumers have processed a log.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -41,7 +44,7 @@ impl Broker {
         )
     }
 
-    /// Cancels a send if the broker is still holding it back. Returns whether the send was canceled.
+    /// Cancels a send if the broker has not yet passed it to the key's leader. Returns whether the send was canceled.
     pub fn withdraw(&mut self, ticket: Ticket) -> bool {
         self.shards[ticket.shard_index].requests.withdraw(ticket.id)
     }

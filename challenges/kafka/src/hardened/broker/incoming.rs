@@ -1,4 +1,8 @@
 //! Handles messages from other brokers.
+//!
+//! Keys are grouped into *shards*. A shard's *leadership record* names its leader and in-sync replicas, and each change
+//! of leader starts a new *epoch*. An *incarnation* is one run of a node, from a start to a crash. Incarnations are
+//! numbered from 1, and 0 means that the number is not known yet.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -52,7 +56,8 @@ impl Broker {
         }
     }
 
-    /// Handles the first message from a new incarnation of another node, which has lost its data in the restart.
+    /// Handles the first message from an incarnation of another node. If the incarnation number is above 1, the node
+    /// has restarted and lost its data, so everything must be sent to it again.
     fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
         // Check membership immediately, because leadership records may still list the previous incarnation.
         self.membership_check_at = now;
@@ -70,8 +75,8 @@ impl Broker {
         }
     }
 
-    /// Merges a committed offset from another node. If the offset is new, queues it to be relayed to the remaining
-    /// nodes.
+    /// Merges a consumer's committed offset that another node has sent. If the offset is new, queues it to be relayed
+    /// to the remaining nodes.
     fn on_committed_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
         if self.raise_offset(key, offset) {
             for link in self.other_links() {
@@ -83,7 +88,8 @@ impl Broker {
         }
     }
 
-    /// On a follower, appends the entries from the leader. Ignores entries from a leader that has been fenced.
+    /// On a follower, appends the entries from the leader. If the sender is a deposed leader, ignores the entries and
+    /// sends it the current leadership record.
     fn on_append_entries(
         &mut self,
         node: usize,

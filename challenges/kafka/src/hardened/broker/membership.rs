@@ -1,5 +1,8 @@
-//! Manages the membership of each shard: detects failed nodes, proposes new leadership records and applies them. A
-//! leadership record names a shard's leader and its in-sync replicas, and is stored in lin-kv.
+//! Manages the membership of each shard (a group of keys): detects failed nodes, proposes new leadership records and
+//! applies them. A leadership record names a shard's leader and its in-sync replicas, and is stored in lin-kv.
+//!
+//! A *member* is one incarnation of a node, so a node that restarts becomes a different member. A member is *silent* if
+//! it has stopped replying but is not known to have restarted. It may be dead, or only cut off.
 
 use std::time::Duration;
 
@@ -171,7 +174,7 @@ impl Broker {
         should_propose.then(|| current_record.with_in_sync(in_sync))
     }
 
-    /// Returns the nodes that should join the in-sync replicas, in order of preference.
+    /// Returns the members that should join the in-sync replicas, in order of preference.
     fn join_candidates(&self, shard_index: usize, in_sync: &[Member], now: Instant) -> Vec<Member> {
         let other_members = placement::preferred_nodes(shard_index, self.shards.len())
             .filter(|node| *node != self.me.node)
@@ -188,7 +191,8 @@ impl Broker {
     }
 
     /// On a follower, returns a record that makes this node the leader, if the leader has failed and this node is next
-    /// in the order of succession. If this node is not in sync, it probes lin-kv for a newer record instead.
+    /// in the order of succession. A node that is not in sync cannot take over, and returns the result of
+    /// `probe_current_record` instead. `None` means that there is nothing to propose.
     fn takeover_record(
         &mut self,
         shard_index: usize,
@@ -222,8 +226,8 @@ impl Broker {
             .filter(|member| self.is_alive(*member, now));
         let mut in_sync: Vec<_> = live_successors.collect();
         if in_sync.len() < self.settings.quorum() {
-            // Nothing can be committed until other nodes have joined. Keep the silent members in sync: they miss no
-            // commits until then, and they hold the only other replicas.
+            // Nothing can be committed until other nodes have joined. Keep the silent members among the in-sync
+            // replicas: they miss no commits until then, and they hold the only other replicas.
             let silent_members = current_record
                 .in_sync
                 .iter()
@@ -244,9 +248,9 @@ impl Broker {
             .then(|| current_record.with_new_leader(self.me, in_sync))
     }
 
-    /// On a follower, returns the unchanged record. Proposing it is a no-op that fetches the current record from
-    /// lin-kv. This is needed because the leader may have added this node to the in-sync replicas and died before
-    /// announcing the change.
+    /// On a follower, returns the unchanged record once per `RECORD_PROBE_INTERVAL`, and otherwise `None`. Proposing
+    /// the unchanged record is a no-op that fetches the current record from lin-kv. This is needed because the leader
+    /// may have added this node to the in-sync replicas and died before announcing the change.
     ///
     /// Also sends the record to the in-sync replicas. If the leader died right after taking over, they may still be
     /// following the previous leader, and only they can replace the dead one.
@@ -308,7 +312,7 @@ impl Broker {
             && (reaches_majority || now >= silent_since + MINORITY_DELAY)
     }
 
-    /// Returns whether a member may still have its data, as far as this node knows.
+    /// Returns whether a member may still have its data, which is the case until its node is known to have restarted.
     fn may_have_data(&self, member: &Member) -> bool {
         self.links[member.node].incarnation <= member.incarnation
     }

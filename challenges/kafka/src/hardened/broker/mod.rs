@@ -1,7 +1,10 @@
 //! A broker: the state of one node, and how events change it.
 //!
-//! A broker does no I/O and does not read a clock. The caller passes in each event with its time, and
-//! [`Kafka`](crate::Kafka) collects the resulting messages and proposals. The code is divided as follows:
+//! Keys are grouped into *shards*. Each shard has a *journal* of entries, and a *leadership record* in lin-kv that
+//! names its leader and in-sync replicas. A *proposal* is a request to change that record.
+//!
+//! A broker does no I/O and never waits. The caller passes in each event with its time, and [`Kafka`](crate::Kafka)
+//! collects the resulting messages and proposals. The code is divided as follows:
 //!
 //! - this file: startup, timers, and the handling of a send until it is committed;
 //! - [`clients`]: client requests;
@@ -134,8 +137,8 @@ impl Broker {
         std::mem::take(&mut self.log_lines)
     }
 
-    /// Passes a shard's held requests to its leader, which may be this node. Does nothing unless the requests can be
-    /// committed soon.
+    /// Passes the client requests that this node has held back to the shard's leader, which may be this node. If the
+    /// requests cannot be committed soon, they stay held back.
     fn release_held_requests(&mut self, shard_index: usize, now: Instant) {
         if !self.shards[shard_index].requests.has_held_requests()
             || !self.can_commit_soon(shard_index, now)
@@ -156,7 +159,9 @@ impl Broker {
         }
     }
 
-    /// Returns whether all members needed to commit this node's requests are responsive.
+    /// Returns whether this node's requests are likely to be committed soon. On a follower, the leader must be
+    /// responsive. On the leader, a quorum must be in sync, and every replica that must store the requests must be
+    /// responsive.
     fn can_commit_soon(&self, shard_index: usize, now: Instant) -> bool {
         let shard = &self.shards[shard_index];
         let is_responsive = |member: Member| {
@@ -199,7 +204,7 @@ impl Broker {
         self.commit_replicated(shard_index, now);
     }
 
-    /// On the leader, commits the entries that all required members have.
+    /// On the leader, commits the entries that all in-sync and joining replicas have.
     fn commit_replicated(&mut self, shard_index: usize, now: Instant) {
         let (quorum, links) = (self.settings.quorum(), &self.links);
         let incarnation_of = |node: usize| links[node].incarnation;
@@ -246,7 +251,7 @@ impl Broker {
         }
     }
 
-    /// On the leader, returns the other members that must have an entry before it is committed.
+    /// On the leader, returns the other replicas that must have an entry before it is committed.
     fn other_required_members(&self, shard_index: usize) -> Vec<Member> {
         let required = self.shards[shard_index].required_members();
         required.filter(|member| *member != self.me).collect()

@@ -1,4 +1,5 @@
-//! Builds and schedules messages to other brokers.
+//! Builds and schedules messages to other brokers. Each message is a *batch* of all data that is pending for its
+//! receiver, across all shards (groups of keys).
 
 use std::time::Duration;
 

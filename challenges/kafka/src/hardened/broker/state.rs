@@ -22,16 +22,18 @@ pub struct DisplayState {
 /// The log of a key.
 #[derive(Clone, Debug, Default, Serialize)]
 struct DisplayLog {
+    /// The leader, or `None` if this node has not learned it since it started.
     leader: Option<NodeId>,
     /// The in-sync replicas, which are the only nodes that may take over.
     in_sync: Vec<NodeId>,
-    /// The version of the leadership record. If nodes disagree, the highest version is the most recent.
+    /// The version of the leadership record, which names the leader and the in-sync replicas. If nodes disagree, the
+    /// highest version is the most recent.
     version: u64,
     /// The number of committed messages.
     committed: usize,
     /// The number of messages that are not yet committed, as far as this node knows.
     pending: usize,
-    /// The offset that consumers committed.
+    /// The offset up to which consumers have processed the log, or `None` if they have not reported one.
     #[serde(skip_serializing_if = "Option::is_none")]
     consumed: Option<u64>,
 }
@@ -75,12 +77,12 @@ impl Broker {
         }
     }
 
-    /// Returns an empty `DisplayLog` with the shard's leader and in-sync replicas filled in.
+    /// Returns an empty `DisplayLog` with the leader and in-sync replicas from `leadership` filled in.
     fn empty_log(&self, leadership: Option<&Leadership>, nodes: &[NodeId]) -> DisplayLog {
         let Some(leadership) = leadership else {
             return DisplayLog::default();
         };
-        // A restarted node is not in sync, even if the record still names its earlier incarnation.
+        // If this node has restarted, it has lost its data. It is then not in sync, even if the record still lists it.
         let in_sync = leadership
             .in_sync
             .iter()

@@ -1,4 +1,8 @@
-//! The follower role: replicates and acknowledges the leader's journal.
+//! The follower role: replicates and acknowledges the leader's *journal*, the sequence of all entries of a shard (a
+//! group of keys).
+//!
+//! An entry is committed once all *in-sync* replicas have it, and only those replicas may take over. Each change of
+//! leader starts a new *epoch*.
 
 use super::{Role, Shard, is_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
@@ -11,6 +15,7 @@ pub struct Follower {
     /// Whether the whole journal is known to be a prefix of the leader's. If false, only the committed entries are
     /// known to match the leader's.
     pub is_prefix_of_leader: bool,
+    /// Whether the leader has sent a batch since this follower's last acknowledgement.
     pub owes_ack: bool,
     /// Whether the leader must resend its entries, starting at the acknowledged position.
     pub needs_resend: bool,
@@ -47,7 +52,8 @@ impl Shard {
         if !follower.is_prefix_of_leader {
             // Our uncommitted entries must be discarded, because the new leader may lack them. But if we are in sync
             // and the new leader crashes right away, those entries may still be needed. So we truncate only once a
-            // batch covers every entry that the leader had at the start of its epoch.
+            // batch covers every entry that the leader had at the start of its epoch (`append.base` entries). A
+            // follower that is not in sync need not wait for such a batch.
             let reaches_epoch_start = end >= append.base || !leadership.is_in_sync(me);
             if append.from > journal.committed_len() || !reaches_epoch_start {
                 follower.needs_resend = true;
@@ -68,9 +74,10 @@ impl Shard {
             && !append.joining
             && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
         journal.commit(if is_only_required_follower {
-            // The leader and this follower both have the entries in this batch, and no other member was required when
-            // the batch was sent. A member that joins later must replicate those entries first. The journal may already
-            // hold later entries, but this batch does not show that they are committed.
+            // The leader and this follower both have the entries in this batch, and the leader needed no other node's
+            // acknowledgement when it sent the batch. A node that joins the in-sync replicas later must replicate those
+            // entries first. The journal may already hold later entries, but this batch does not show that they are
+            // committed.
             end.max(append.committed)
         } else {
             append.committed
@@ -106,7 +113,8 @@ mod tests {
         shard
     }
 
-    /// Creates a message with the uncommitted entries `from..end` of the leader's journal.
+    /// Creates a message with the uncommitted entries `from..end` of the leader's journal. `joining` indicates that a
+    /// third node is joining the in-sync replicas.
     fn append_entries(from: usize, end: usize, joining: bool) -> AppendEntries {
         let entry = |position: usize| Entry {
             key: "a".into(),

@@ -1,4 +1,8 @@
 //! The leader role: tracks each follower's progress and commits entries.
+//!
+//! The entries of a shard (a group of keys) form its *journal*. Its *leadership record* in lin-kv names the leader and
+//! the *in-sync* replicas, which must have an entry before it is committed. Each change of leader starts a new *epoch*.
+//! A *member* is one incarnation of a node, so a node that restarts becomes a different member.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,13 +36,15 @@ pub struct Progress {
     pub acked: usize,
     /// Number of entries that were sent.
     pub sent: usize,
-    /// Number of entries that an in-sync follower is assumed to have before its first acknowledgement.
+    /// Number of entries that the follower is assumed to have until its first acknowledgement, and 0 afterward.
+    /// Retransmissions skip these entries.
     pub assumed_len: usize,
-    /// The highest commit count that the follower has acknowledged.
+    /// The highest commit count (number of committed entries) that the follower has acknowledged.
     pub committed_acked: usize,
     /// The highest commit count that was sent to the follower.
     pub committed_sent: usize,
-    /// The version of the leadership record that the follower has acknowledged.
+    /// The version of the leadership record that the follower has acknowledged, or `None` before its first
+    /// acknowledgement.
     pub acked_version: Option<u64>,
     /// The retransmission timer for unacknowledged data.
     pub retry: RetryTimer,
@@ -48,7 +54,8 @@ impl Leader {
     /// Creates the leader state for a new epoch.
     pub fn new(journal: &Journal, node_count: usize) -> Self {
         let committed = journal.committed_len();
-        // Start sending after the committed entries. In-sync members have them, and other nodes request a resend.
+        // Start sending after the committed entries. In-sync members have them, and a node that lacks them requests a
+        // resend.
         let progress = Progress {
             sent: committed,
             assumed_len: committed,
@@ -156,8 +163,8 @@ impl Shard {
         is_pair(self.required_members(), me, follower)
     }
 
-    /// On the leader, commits the entries that all required members have, and returns them. `incarnation_of` returns
-    /// the current incarnation of each node.
+    /// On the leader, commits the entries that all required members have, and returns them. Commits nothing if fewer
+    /// than `quorum` replicas are in sync. `incarnation_of` returns the current incarnation of each node.
     pub fn commit_replicated(
         &mut self,
         me: Member,

@@ -1,4 +1,5 @@
-//! One shard on one node: its journal, its clients' requests, and the node's role in it.
+//! One node's state for one shard (a group of keys with one leader): the shard's journal of entries, the unanswered
+//! client requests, and the node's role.
 //!
 //! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). An entry
 //! is committed when every in-sync replica has it. Each in-sync replica therefore has all committed entries and can
@@ -19,11 +20,13 @@ use crate::hardened::requests::Requests;
 /// One node's state for a shard.
 #[derive(Debug)]
 pub struct Shard {
-    /// The latest known leadership record. It is `None` after a restart, until a peer sends a record.
+    /// The latest known copy of the record in lin-kv that names the shard's leader and in-sync replicas. It is `None`
+    /// after a restart, until a peer sends a record.
     pub leadership: Option<Leadership>,
-    /// The proposal whose outcome is unknown. It may already have taken effect.
+    /// A change to that record that this node has proposed, and whose outcome is unknown. The change may already have
+    /// taken effect.
     pub pending: Option<PendingProposal>,
-    /// When lin-kv was last asked for the current record.
+    /// When lin-kv was last asked for the current record, or `None` if it never was.
     pub last_probe_at: Option<Instant>,
     pub journal: Journal,
     pub requests: Requests,
@@ -58,7 +61,7 @@ impl Shard {
         }
     }
 
-    /// Applies a newer leadership record. Returns whether the record starts a new epoch.
+    /// Applies a newer leadership record. Returns whether the record starts a new epoch (the term of a new leader).
     pub fn apply_leadership(
         &mut self,
         new_record: Leadership,
@@ -82,7 +85,7 @@ impl Shard {
                 .joining
                 .retain(|joiner, _| !new_record.is_in_sync(*joiner));
         }
-        // Versions only increase, so the proposal has either produced this record or failed.
+        // Versions only increase, so a proposal for this version or an earlier one has already succeeded or failed.
         self.pending
             .take_if(|pending| pending.proposal.to.version <= new_record.version);
         self.leadership = Some(new_record);
@@ -94,7 +97,7 @@ impl Shard {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// Returns the leader, if it is another member.
+    /// Returns the leader, or `None` if this node leads or has no leadership record.
     pub fn remote_leader(&self) -> Option<Member> {
         let leader = self.leadership.as_ref()?.leader;
         (!self.is_leader()).then_some(leader)

@@ -1,4 +1,5 @@
-//! A fixture with one broker, whose peers are simulated by the test. The tests use shard 0, which `n0` leads initially.
+//! A fixture with one broker, whose peers are simulated by the test. The tests use shard 0, the group of keys that `n0`
+//! leads initially.
 
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ pub struct SingleBroker {
     pub now: Instant,
 }
 
-/// Returns the first incarnation of a node.
+/// Returns the first incarnation of a node: the node as it is before any restart.
 pub fn member(node: usize) -> Member {
     Member {
         node,
@@ -42,7 +43,7 @@ impl SingleBroker {
         Self { broker, now }
     }
 
-    /// Returns the broker's current leadership record for shard 0.
+    /// Returns the broker's current leadership record (the leader and the in-sync replicas) for shard 0.
     pub fn leadership(&self) -> Leadership {
         let record = self.broker.shards[0].leadership.clone();
         record.expect("the first incarnation knows a record")
@@ -61,7 +62,7 @@ impl SingleBroker {
     }
 
     /// Advances time by up to `duration_ms`, during which only `responsive_nodes` acknowledge messages. Stops early if
-    /// the broker proposes a record, and returns that record.
+    /// the broker proposes a new record for shard 0, and returns that record. Returns `None` if it proposes none.
     pub fn run_until_proposal(
         &mut self,
         duration_ms: u64,
@@ -73,6 +74,7 @@ impl SingleBroker {
             self.broker.handle_timers(self.now);
             self.broker.take_due_batches(self.now);
             for &node in responsive_nodes {
+                // Acknowledge all messages at once.
                 let received = u64::MAX;
                 self.receive(
                     node,

@@ -1,4 +1,5 @@
-//! Checks safety invariants at every step, and convergence after the faults have ended.
+//! Checks the simulated cluster: its safety invariants after every millisecond, and its convergence after the faults
+//! have ended. Each broker has one *journal* of entries for each *shard* (a group of keys).
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,8 @@ use tokio::sync::oneshot::error::TryRecvError;
 use super::faults::FaultRates;
 use super::world::SimulatedCluster;
 
-/// How many previously verified entries are compared again whenever a journal changes.
+/// When a journal changes, only this many of its latest committed entries are compared with those that any broker has
+/// committed before.
 const RECHECKED_ENTRIES: usize = 50;
 
 /// How long the cluster runs without faults before all brokers must agree.
@@ -57,6 +59,7 @@ impl SimulatedCluster {
         self.scheduled_kills.clear();
         self.restart_at.fill(self.now);
         for _ in 0..FAULT_FREE_PERIOD_MS {
+            // Clients send no new messages.
             self.step(0.0);
         }
         for (node, broker) in self.brokers.iter().enumerate() {

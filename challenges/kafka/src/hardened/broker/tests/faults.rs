@@ -1,4 +1,5 @@
-//! Fault injection: partitions and kills nodes, and loses, duplicates and delays messages.
+//! Injects faults into the simulated cluster: network partitions, killed nodes, and lost, duplicated or delayed
+//! messages.
 
 use std::time::Duration;
 
@@ -15,9 +16,9 @@ pub struct FaultRates {
     pub loss: f64,
     /// Fraction of messages that are delivered twice.
     pub duplication: f64,
-    /// The maximum delay of a message that is not late.
+    /// The maximum delay of an ordinary message.
     pub max_delay_ms: u64,
-    /// Fraction of messages that are late, which means that they are delayed by up to [`MAX_LATENESS_MS`].
+    /// Fraction of messages that are *late*: their maximum delay is [`MAX_LATENESS_MS`] instead of `max_delay_ms`.
     pub late: f64,
     /// Probability per millisecond that a link or a node is cut off.
     pub cuts: f64,
@@ -116,8 +117,8 @@ impl SimulatedCluster {
         }
     }
 
-    /// Returns whether every shard has another running in-sync replica. Only then does DESIGN.md guarantee that a kill
-    /// loses nothing.
+    /// Returns whether every shard (group of keys) has a running in-sync replica other than `node`. Only then does
+    /// DESIGN.md guarantee that a kill loses nothing.
     fn is_safe_to_kill(&self, node: usize) -> bool {
         let has_survivor = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {

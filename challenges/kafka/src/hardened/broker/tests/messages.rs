@@ -1,4 +1,8 @@
 //! Tests that a broker ignores stale messages and sends urgent ones immediately.
+//!
+//! A message between brokers is called a *batch*. The argument of `empty_batch` is the sender's *incarnation* number,
+//! which increases on every restart. The tests use shard 0, the group of keys that `n0` leads initially. Each change of
+//! leader starts a new *epoch*.
 
 use tokio::time::Instant;
 
@@ -17,7 +21,7 @@ fn batch_with_offset(incarnation: u64) -> Batch {
     }
 }
 
-/// Creates a message with the first entry of shard 0.
+/// Creates a batch with the first entry of shard 0.
 fn batch_with_entry(epoch: u64) -> Batch {
     let entry = Entry {
         key: "a".into(),
@@ -54,7 +58,7 @@ fn batch_with_ack(epoch: u64) -> Batch {
     }
 }
 
-/// Returns the number of entries of shard 0 in a message.
+/// Returns the number of entries of shard 0 in a batch.
 fn entry_count(batch: &Batch) -> usize {
     let shard_appends = batch.appended.iter().filter(|(shard, _)| *shard == 0);
     shard_appends

@@ -30,8 +30,9 @@ const FAULTS: FaultRates = FaultRates {
     lin_kv_errors: 0.05,
 };
 
-/// Fault rates under which nodes often rejoin the in-sync replicas and many messages are late. Batches that were sent
-/// before a join then arrive after the join.
+/// Fault rates under which nodes often rejoin the in-sync replicas and many messages are late. A leader's batch of
+/// entries can then be *overtaken* by a join: it is sent before the join begins, but arrives after a later batch has
+/// announced the join.
 const JOIN_FAULTS: FaultRates = FaultRates {
     loss: 0.2,
     late: 0.1,
@@ -45,8 +46,8 @@ const JOIN_FAULTS: FaultRates = FaultRates {
 /// How long faults are injected, in simulated time.
 const FAULT_PERIOD_MS: u64 = 20_000;
 
-/// For each seed, runs the cluster with faults and then checks that it converges without faults. Set `EDDY_SEEDS=1000`
-/// to run more seeds.
+/// For each seed, runs the cluster with faults and then checks that it converges without faults. `send_rate` is the
+/// probability per millisecond that a node gets a client request. Set `EDDY_SEEDS=1000` to run more seeds.
 fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_rate: f64) {
     let seeds = std::env::var("EDDY_SEEDS").map(|seed_count| seed_count.parse::<u64>());
     let mut total = EventCounts::default();
@@ -63,7 +64,7 @@ fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_
     eprintln!("{total:?}");
     assert!(total.kills > 10, "{total:?}");
     assert!(total.record_changes > 20, "{total:?}");
-    // A join announcement can overtake a batch only if a third node can join two in-sync replicas.
+    // An overtaken batch needs three replicas: the leader, the follower that receives the batch, and the joining node.
     if replicas > 2 {
         assert!(total.joins > 10, "{total:?}");
         assert!(total.overtaken_by_join > 0, "{total:?}");
@@ -90,7 +91,7 @@ fn three_replicas_on_five_nodes_agree_under_random_faults() {
     assert_replicas_agree(5, 3, FAULTS, 0.01);
 }
 
-/// Random faults rarely produce the message order that could break a join, so the tests in `shard/follower.rs` also
+/// Random faults rarely make a join overtake a batch at a harmful moment, so the tests in `shard/follower.rs` also
 /// force that order.
 #[test]
 fn three_replicas_agree_when_joins_overtake_batches() {

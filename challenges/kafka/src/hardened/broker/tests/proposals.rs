@@ -1,4 +1,5 @@
-//! Tests of how a broker handles the outcomes of its proposals.
+//! Tests of how a broker handles the outcomes of its proposals. A *proposal* asks lin-kv to change the record that
+//! names the leader and in-sync replicas of a shard (a group of keys).
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use crate::hardened::shard::PendingProposal;
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// Advances time, with all other members silent, until the broker makes a proposal for shard 0.
+/// Advances time, without any message from the other nodes, until the broker makes a proposal for shard 0.
 fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
     for _ in 0..200 {
         *now += TICK;
@@ -26,7 +27,8 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
     panic!("the broker made no proposal");
 }
 
-/// Creates a follower of `n0` that is not in sync. Such a follower queries lin-kv when `n0` is silent.
+/// Creates a follower of `n0` that is not in sync. When `n0` is silent, such a follower proposes the unchanged record
+/// in order to fetch the current one.
 fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {
         replicas: 2,

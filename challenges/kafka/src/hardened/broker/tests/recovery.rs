@@ -59,8 +59,9 @@ fn next_heartbeat_relays_offset_to_all_but_its_sender() {
     }
 }
 
-/// `n1` has become the leader and then died. `n0` has learned the new record from lin-kv, but only `n2` is in sync and
-/// can take over.
+/// `n1` has become the leader, and then crashed and restarted without its data. `n0` has learned from lin-kv that `n1`
+/// leads, but only `n2` is in sync and can take over. `n0` must therefore send `n2` the record that names `n1` as the
+/// leader.
 #[test]
 fn leadership_record_is_sent_to_successors_when_leader_dies() {
     let mut n0 = SingleBroker::start(0, 3);
@@ -78,7 +79,8 @@ fn leadership_record_is_sent_to_successors_when_leader_dies() {
     );
 }
 
-/// Tests two cases. The first acknowledgement after the partition covers either all messages or only the first message.
+/// After a partition of 30 s, `n2` sends one acknowledgement, of either all messages or only the first. The long wait
+/// must not inflate the estimated round-trip time: if `n2` then falls silent, it must be considered dead within 1.3 s.
 #[test]
 fn long_partition_does_not_delay_the_next_failover() {
     for received in [u64::MAX, 1] {

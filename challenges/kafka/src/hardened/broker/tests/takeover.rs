@@ -1,4 +1,8 @@
-//! Tests of when a broker proposes a new leadership record, and what it proposes.
+//! Tests of when a broker proposes a new leadership record, and what it proposes. The record names the leader and the
+//! in-sync replicas, and the initial leader is `n0`.
+//!
+//! `SingleBroker::start` takes the broker's index and the cluster size. `run_until_proposal` takes a duration in
+//! milliseconds and the nodes that reply during that time. All other nodes are *silent*.
 
 use super::alone::{SingleBroker, empty_batch, member};
 
@@ -34,6 +38,7 @@ fn isolated_follower_does_not_take_over() {
 #[test]
 fn takeovers_after_leader_restart_are_staggered() {
     let [mut n1, mut n2] = [1, 2].map(|node| SingleBroker::start(node, 3));
+    // A message from the second incarnation of `n0` shows that `n0` has restarted.
     n1.receive(0, empty_batch(2));
     n2.receive(0, empty_batch(2));
     let proposed_leader = |node: &mut SingleBroker, duration_ms| {
@@ -45,7 +50,8 @@ fn takeovers_after_leader_restart_are_staggered() {
     assert_eq!(proposed_leader(&mut n2, 60), Some(member(2)));
 }
 
-/// The silent members have the only other replicas of the committed entries.
+/// The silent members `n0` and `n2` stay in the record, because they have the only other replicas of the committed
+/// entries.
 #[test]
 fn takeover_keeps_silent_members_needed_for_quorum() {
     let record = SingleBroker::start(1, 4)
@@ -54,8 +60,8 @@ fn takeover_keeps_silent_members_needed_for_quorum() {
     assert_eq!(record.in_sync, [1, 0, 2].map(member));
 }
 
-/// If the minority acted first, two nodes partitioned from the other three would keep the shard, and the majority could
-/// not use it.
+/// If the minority acted first, two nodes that are partitioned from the other three would keep the leadership, and the
+/// majority could not accept sends.
 #[test]
 fn minority_waits_for_the_majority_to_act_first() {
     let mut n0 = SingleBroker::start(0, 5);
@@ -74,7 +80,8 @@ fn leader_removes_a_silent_follower() {
     assert_eq!(record.in_sync, [0, 2].map(member));
 }
 
-/// `n1` briefly appears dead while `n2` appears alive, but only because `n2` was the last to reply.
+/// The leader is cut off from both followers. For a moment `n1` appears dead while `n2` appears alive, but only because
+/// `n2` was the last to reply.
 #[test]
 fn isolated_leader_does_not_remove_followers() {
     let mut n0 = SingleBroker::start(0, 3);

@@ -1,4 +1,8 @@
 //! Simulates brokers, their network and their lin-kv calls, in steps of one millisecond.
+//!
+//! Each *shard* (a group of keys) has a *journal* of entries, and a *leadership record* in lin-kv that names its leader
+//! and in-sync replicas. A *join* adds an in-sync replica. The leader *announces* a join by setting `joining` in the
+//! batches of entries that it sends.
 
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
@@ -22,7 +26,8 @@ pub struct LinKvCall {
     pub proposal: Proposal,
     /// The time of the call's next event: first its execution, then the arrival of its reply.
     next_event_at: Instant,
-    /// `None` until the call has been executed. The inner value is the current record, or `None` for an error reply.
+    /// `None` until the call has been executed. Afterward, the inner value is the record that lin-kv held after the
+    /// call, or `None` for an error reply.
     reply: Option<Option<Leadership>>,
 }
 
@@ -63,6 +68,7 @@ pub struct SimulatedCluster {
     settings: Settings,
     /// `None` while a node is down.
     pub brokers: Vec<Option<Broker>>,
+    /// How many times each node has started.
     pub incarnations: Vec<u64>,
     pub restart_at: Vec<Instant>,
     pub scheduled_kills: Vec<(Instant, usize)>,
@@ -80,7 +86,8 @@ pub struct SimulatedCluster {
     pub pending_sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
     /// The messages that were acknowledged, by key and offset.
     pub acked_messages: BTreeMap<String, BTreeMap<u64, u64>>,
-    /// The most recent join announcement that each receiver got for each shard, as its record version and end position.
+    /// The most recent join announcement that each receiver got for each shard, as the version of the leadership record
+    /// and the journal position at which the announcing batch ended.
     join_announcements: BTreeMap<(Member, usize), (u64, usize)>,
     pub counts: EventCounts,
 }
