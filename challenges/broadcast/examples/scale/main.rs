@@ -60,11 +60,11 @@ fn print_resource_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         "| nodes | messages | start, CPU s | run, CPU s | CPU µs per message of the run | peak MB |"
     )?;
     writeln!(out, "|---|---|---|---|---|---|")?;
-    for &count in sizes {
+    for &node_count in sizes {
         let initial_usage = ResourceUsage::now();
         let cpu_after_setup = Rc::new(Cell::new(initial_usage.cpu));
         let shared_cpu_after_setup = cpu_after_setup.clone();
-        let simulation = simulation(count).script(move |_| async move {
+        let simulation = cluster(node_count).script(move |_| async move {
             // Setup (the `init` and `topology` requests) is complete within 50 ms, because those requests have no
             // network latency.
             sleep(ms(50)).await;
@@ -83,10 +83,10 @@ fn print_resource_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
             .as_secs_f64();
         let messages = run.journal().all().sent;
         // Setup takes four messages per node: `init`, `topology` and their replies.
-        let setup_messages = 4 * count as u64;
+        let setup_messages = 4 * node_count as u64;
         writeln!(
             out,
-            "| {count} | {messages} | {setup_cpu_secs:.2} | {run_cpu_secs:.2} | {:.1} | {} |",
+            "| {node_count} | {messages} | {setup_cpu_secs:.2} | {run_cpu_secs:.2} | {:.1} | {} |",
             run_cpu_secs * 1e6 / messages.saturating_sub(setup_messages) as f64,
             usage.peak_mb,
         )?;
@@ -101,20 +101,20 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
         "| nodes | faults | msgs/op | bytes/op | bytes/op and node | busiest node, msgs/s | median ms | max ms | max ms, settled | caught up, ms |"
     )?;
     writeln!(out, "|---|---|---|---|---|---|---|---|---|---|")?;
-    for &count in sizes {
+    for &node_count in sizes {
         for faults in [
             FaultScenario::None,
             FaultScenario::Partition,
             FaultScenario::DeadHubs,
         ] {
-            let run = simulate(count, faults);
+            let run = run_with_faults(node_count, faults);
             assert!(run.failure().is_none(), "{:?}", run.failure());
             let dead_nodes = match faults {
-                FaultScenario::DeadHubs => first_hubs(count).to_vec(),
+                FaultScenario::DeadHubs => first_hubs(node_count).to_vec(),
                 FaultScenario::None | FaultScenario::Partition => Vec::new(),
             };
             let traffic = Traffic::measure(&run);
-            let times = DeliveryTimes::excluding_nodes(&run, count, &dead_nodes);
+            let times = DeliveryTimes::excluding_nodes(&run, node_count, &dead_nodes);
             let bytes_per_op = traffic.bytes as f64 / run.operations() as f64;
             let catch_up_ms = match faults {
                 FaultScenario::Partition => times.catch_up_time(HEAL_AT).as_millis().to_string(),
@@ -127,14 +127,14 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
             };
             writeln!(
                 out,
-                "| {count} | {} | {:.2} | {bytes_per_op:.0} | {:.1} | {} | {} | {} | {} | {catch_up_ms} |",
+                "| {node_count} | {} | {:.2} | {bytes_per_op:.0} | {:.1} | {} | {} | {} | {} | {catch_up_ms} |",
                 match faults {
                     FaultScenario::None => "none",
                     FaultScenario::Partition => "partition",
                     FaultScenario::DeadHubs => "dead hubs",
                 },
                 run.messages_per_op(),
-                bytes_per_op / count as f64,
+                bytes_per_op / node_count as f64,
                 traffic.peak_messages_per_second,
                 times.quantile(0.5).as_millis(),
                 times.max().as_millis(),
@@ -146,20 +146,20 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
 }
 
 /// Returns the root and the hub of the second group. With a single group, returns the root and the next node.
-fn first_hubs(count: usize) -> [usize; 2] {
+fn first_hubs(node_count: usize) -> [usize; 2] {
     [
         0,
-        if count <= 64 {
+        if node_count <= 64 {
             1
         } else {
-            count.isqrt() + usize::from(count.isqrt().pow(2) < count)
+            node_count.isqrt() + usize::from(node_count.isqrt().pow(2) < node_count)
         },
     ]
 }
 
-fn simulation(count: usize) -> Simulation {
+fn cluster(node_count: usize) -> Simulation {
     Simulation::new(Seed(0))
-        .nodes(count, |cx: &Context| {
+        .nodes(node_count, |cx: &Context| {
             Broadcast::new(cx, Windows::balanced())
         })
         .latency(Latency::constant(ms(100)))
@@ -173,19 +173,20 @@ fn load() -> Load {
 }
 
 /// Runs the load of challenge 3d under the given faults, and records all messages.
-fn simulate(count: usize, faults: FaultScenario) -> Run {
-    let simulation = simulation(count).record_all_messages();
+fn run_with_faults(node_count: usize, faults: FaultScenario) -> Run {
+    let simulation = cluster(node_count).record_all_messages();
     let simulation = match faults {
         FaultScenario::None => simulation,
         FaultScenario::Partition => simulation.script(move |network| async move {
             sleep(FAULT_AT).await;
-            let (even, odd): (Vec<usize>, Vec<usize>) = (0..count).partition(|node| node % 2 == 0);
+            let (even, odd): (Vec<usize>, Vec<usize>) =
+                (0..node_count).partition(|node| node % 2 == 0);
             let partition = network.cut(&even, &odd);
             sleep(HEAL_AT - FAULT_AT).await;
             drop(partition);
         }),
         FaultScenario::DeadHubs => {
-            first_hubs(count)
+            first_hubs(node_count)
                 .into_iter()
                 .fold(simulation, |simulation, hub| {
                     simulation.nemesis(Kill::of(Target::Node(hub)).between(FAULT_AT, HEAL_AT))

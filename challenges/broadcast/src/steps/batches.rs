@@ -28,7 +28,7 @@ impl Batches {
 }
 
 impl Step for Batches {
-    fn neighbours(&self, _grid: &[NodeId], cx: &Context) -> Vec<NodeId> {
+    fn neighbours(&self, _suggested_neighbors: &[NodeId], cx: &Context) -> Vec<NodeId> {
         star(cx)
     }
 

@@ -15,10 +15,10 @@ use crate::hardened::values::Values;
     reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
-    /// Returns the nodes to which this node forwards values. `grid` lists this node's neighbors in the topology that
-    /// Maelstrom suggests, which is a grid by default.
-    fn neighbours(&self, grid: &[NodeId], _cx: &Context) -> Vec<NodeId> {
-        grid.to_vec()
+    /// Returns the nodes to which this node forwards values. `suggested_neighbors` lists this node's neighbors in the
+    /// topology that Maelstrom suggests, which is a grid by default.
+    fn neighbours(&self, suggested_neighbors: &[NodeId], _cx: &Context) -> Vec<NodeId> {
+        suggested_neighbors.to_vec()
     }
 
     /// Forwards a value to a neighbor, now or later.
@@ -70,7 +70,7 @@ pub enum Reply {
 /// A node that forwards values according to a [`Step`].
 pub struct StepNode<S> {
     step: S,
-    grid: RefCell<Vec<NodeId>>,
+    suggested_neighbors: RefCell<Vec<NodeId>>,
     values: RefCell<Values>,
 }
 
@@ -79,7 +79,7 @@ impl<S: Step> StepNode<S> {
     pub fn new(step: S) -> Self {
         Self {
             step,
-            grid: RefCell::default(),
+            suggested_neighbors: RefCell::default(),
             values: RefCell::default(),
         }
     }
@@ -89,7 +89,7 @@ impl<S: Step> StepNode<S> {
         if !self.values.borrow_mut().insert(value) {
             return;
         }
-        for neighbor in self.step.neighbours(&self.grid.borrow(), cx) {
+        for neighbor in self.step.neighbours(&self.suggested_neighbors.borrow(), cx) {
             if *neighbor != *cx.sender() {
                 self.step.pass_on(value, &neighbor, cx);
             }
@@ -104,8 +104,8 @@ impl<S: Step> Node for StepNode<S> {
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         let reply = match request {
             Request::Topology { mut topology } => {
-                let grid = topology.remove(cx.id()).unwrap_or_default();
-                self.grid.replace(grid);
+                let suggested_neighbors = topology.remove(cx.id()).unwrap_or_default();
+                self.suggested_neighbors.replace(suggested_neighbors);
                 Reply::TopologyOk
             }
             Request::Broadcast { message } => {

@@ -12,7 +12,7 @@ use crate::steps::retry::Retry;
 pub struct Star;
 
 impl Step for Star {
-    fn neighbours(&self, _grid: &[NodeId], cx: &Context) -> Vec<NodeId> {
+    fn neighbours(&self, _suggested_neighbors: &[NodeId], cx: &Context) -> Vec<NodeId> {
         star(cx)
     }
 

@@ -42,7 +42,7 @@ impl Default for Timed {
 }
 
 impl Step for Timed {
-    fn neighbours(&self, _grid: &[NodeId], cx: &Context) -> Vec<NodeId> {
+    fn neighbours(&self, _suggested_neighbors: &[NodeId], cx: &Context) -> Vec<NodeId> {
         star(cx)
     }
 

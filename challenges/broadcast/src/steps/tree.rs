@@ -15,7 +15,7 @@ const BRANCHING_FACTOR: usize = 4;
 pub struct Tree;
 
 impl Step for Tree {
-    fn neighbours(&self, _grid: &[NodeId], cx: &Context) -> Vec<NodeId> {
+    fn neighbours(&self, _suggested_neighbors: &[NodeId], cx: &Context) -> Vec<NodeId> {
         let nodes = cx.nodes();
         let me = nodes.iter().position(|node| **node == *cx.id());
         let me = me.expect("a node is in the list of nodes");

@@ -8,8 +8,8 @@ use broadcast::Windows;
 use eddy_bench::net::{EventKind, Latency};
 use eddy_bench::simulation::{Run, for_each_seed, for_seeds, ms, secs};
 
+use crate::common::{acknowledged_values, cluster, load};
 use crate::delivery::DeliveryTimes;
-use crate::rig::{acknowledged_values, cluster, load};
 
 /// Returns the maximum expected delivery time: one round, two hops, and 2 ms for rounding.
 fn max_delivery_time(hop_latency: Duration) -> Duration {
@@ -131,10 +131,10 @@ fn reliability_overhead_is_below_five_percent() {
             run.assert_valid();
             let messages = gossip_messages(&run);
             // A message without `news` carries no values, and one that wants an `answer` is a repair request.
-            let repair_messages = messages
+            let overhead_messages = messages
                 .iter()
                 .filter(|(_, body)| body["news"].is_null() || body["head"]["wants"] == "answer");
-            let overhead_fraction = repair_messages.count() as f64 / messages.len() as f64;
+            let overhead_fraction = overhead_messages.count() as f64 / messages.len() as f64;
             assert!(overhead_fraction < 0.05, "{windows:?}: {overhead_fraction}");
         });
     }

@@ -12,8 +12,8 @@ use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Run, for_each_seed, for_seeds, ms, secs};
 use eddy_bench::workload;
 
+use crate::common::{cluster, load};
 use crate::delivery::DeliveryTimes;
-use crate::rig::{cluster, load};
 
 /// The targets of a profile, for 25 nodes at 100 ms per hop under the load of challenge 3d.
 struct Targets {

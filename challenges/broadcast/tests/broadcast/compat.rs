@@ -7,7 +7,7 @@ use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Run, Simulation, ms, secs};
 use glomers::{AnyNode, Context};
 
-use crate::rig::load;
+use crate::common::load;
 
 /// Runs a cluster of seven nodes, which is enough for Maelstrom's grid topology, the tree and the star to differ.
 fn run(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Run {

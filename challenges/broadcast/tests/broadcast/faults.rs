@@ -10,8 +10,8 @@ use eddy_bench::nemesis::{
 use eddy_bench::simulation::{for_each_seed, for_seeds, ms, secs};
 use tokio::time::sleep;
 
+use crate::common::{acknowledged_values, assert_converged_after, cluster, load, reads};
 use crate::delivery::DeliveryTimes;
-use crate::rig::{acknowledged_values, assert_converged_after, cluster, load, reads};
 
 const PARTITION_KINDS: [PartitionKind; 5] = [
     PartitionKind::One,

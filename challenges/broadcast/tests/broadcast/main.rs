@@ -5,6 +5,7 @@ mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
 mod challenges;
+mod common;
 mod compat;
 mod delivery;
 mod every_order;
@@ -12,7 +13,6 @@ mod faults;
 #[path = "../../../../tests/support/outages.rs"]
 mod outages;
 mod recovery;
-mod rig;
 mod simple;
 mod steps;
 mod swarm;

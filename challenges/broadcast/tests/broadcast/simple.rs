@@ -8,7 +8,7 @@ use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
 use eddy_bench::workload;
 use glomers::{AnyNode, Context};
 
-use crate::rig::{assert_converged_after, load};
+use crate::common::{assert_converged_after, load};
 
 fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
@@ -22,7 +22,7 @@ fn cluster(seed: Seed, count: usize) -> Simulation {
 
 /// This test also covers challenge 3e, which has the same load and higher latency limits.
 #[test]
-fn challenge_3d_takes_at_most_1_4_messages_per_operation() {
+fn challenge_3d_meets_message_and_latency_targets() {
     for_seeds(1, |seed| {
         let run = cluster(seed, 25).run(load());
         run.assert_valid();

@@ -11,7 +11,7 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_seeds, ms, secs};
 use eddy_bench::workload;
 use glomers::Context;
 
-use crate::rig::{acknowledged_values, load, reads};
+use crate::common::{acknowledged_values, load, reads};
 
 fn cluster(seed: Seed, count: usize, strategy: Variant) -> Simulation {
     Simulation::new(seed)

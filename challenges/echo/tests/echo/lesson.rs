@@ -6,17 +6,17 @@ const LESSON: &str = include_str!("../../README.md");
 
 /// Extracts the lesson's `printf` command, which is the first stage of its shell pipeline. Also returns the JSON blocks
 /// that follow the command, which show the expected output.
-fn pipeline_and_outputs() -> (&'static str, Vec<&'static str>) {
+fn printf_command_and_outputs() -> (&'static str, Vec<&'static str>) {
     let start = LESSON.find("printf ").expect("the lesson has a pipeline");
-    let (pipeline, rest) = LESSON[start..].split_once(" | ").unwrap();
+    let (printf_command, rest) = LESSON[start..].split_once(" | ").unwrap();
     let blocks = rest.split("```json\n").skip(1);
     let outputs = blocks.map(|block| block.split_once("```").unwrap().0);
-    (pipeline, outputs.collect())
+    (printf_command, outputs.collect())
 }
 
-fn run_pipeline(pipeline: &str, arguments: &str) -> String {
+fn run_pipeline(printf_command: &str, arguments: &str) -> String {
     let output = Command::new("sh")
-        .args(["-c", &format!("{pipeline} | \"$0\" {arguments}")])
+        .args(["-c", &format!("{printf_command} | \"$0\" {arguments}")])
         .arg(env!("CARGO_BIN_EXE_echo"))
         .output()
         .unwrap();
@@ -28,8 +28,11 @@ fn run_pipeline(pipeline: &str, arguments: &str) -> String {
 /// the `by-hand` step, and the second shows the error with which the solution replies.
 #[test]
 fn output_for_unknown_request_matches_lesson() {
-    let (pipeline, outputs) = pipeline_and_outputs();
-    assert_eq!(run_pipeline(pipeline, "--strategy by-hand"), outputs[0]);
-    let runtime_output = run_pipeline(pipeline, "");
+    let (printf_command, outputs) = printf_command_and_outputs();
+    assert_eq!(
+        run_pipeline(printf_command, "--strategy by-hand"),
+        outputs[0]
+    );
+    let runtime_output = run_pipeline(printf_command, "");
     assert!(runtime_output.ends_with(outputs[1]), "{runtime_output}");
 }

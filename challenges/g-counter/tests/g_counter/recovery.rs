@@ -27,7 +27,7 @@ fn cluster_recovers_from_outages_within_time_bounds() {
 /// A round trip takes 1.2 s, and the runtime's default timeout for a call is 1 s. Each `cas_ok` reply shows that seq-kv
 /// has stored a write.
 #[test]
-fn adds_are_stored_if_round_trips_exceed_the_call_timeout() {
+fn adds_are_stored_even_if_round_trips_exceed_the_call_timeout() {
     let run = Simulation::new(1)
         .nodes(2, node)
         .latency(Latency::constant(ms(600)))

@@ -4,7 +4,7 @@ mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
 mod attack;
 mod every_order;
-mod limit;
+mod lower_bound;
 mod options;
 #[path = "../../../../tests/support/outages.rs"]
 mod outages;
@@ -27,7 +27,7 @@ use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
 use eddy_bench::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
-use limit::{HOP_LATENCY, NODES, elements, median_latencies, node_of};
+use lower_bound::{HOP_LATENCY, NODES, elements, median_latencies, node_of};
 
 /// Creates a five-node cluster with a network latency of 100 ms.
 fn cluster(seed: Seed) -> Simulation {

@@ -8,8 +8,8 @@ use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
 use g_set::Strategy;
 use glomers::Context;
 
-use crate::limit::HOP_LATENCY;
 use crate::load;
+use crate::lower_bound::HOP_LATENCY;
 
 fn cluster(seed: Seed, strategy: Strategy) -> Simulation {
     Simulation::new(seed)

@@ -102,9 +102,12 @@ impl Link {
         };
     }
 
-    /// Schedules a message for `at` or earlier.
-    pub fn send_by(&mut self, at: Instant) {
-        self.send_at = Some(self.send_at.map_or(at, |scheduled_at| scheduled_at.min(at)));
+    /// Schedules a message for `deadline` or earlier.
+    pub fn send_by(&mut self, deadline: Instant) {
+        self.send_at = Some(
+            self.send_at
+                .map_or(deadline, |scheduled_at| scheduled_at.min(deadline)),
+        );
     }
 
     /// Schedules a message for `send_at` or earlier. The message asks the peer to reply by `reply_at`.
@@ -226,8 +229,8 @@ impl Link {
 
     /// Returns the time since which the peer has been considered dead, or `None` if it is alive.
     pub fn dead_since(&self, now: Instant) -> Option<Instant> {
-        let at = self.acked_at + DEAD_AFTER + 2 * self.round_trip;
-        (at < now).then_some(at)
+        let dead_at = self.acked_at + DEAD_AFTER + 2 * self.round_trip;
+        (dead_at < now).then_some(dead_at)
     }
 
     /// Returns the moving average of the round-trip time.

@@ -18,8 +18,12 @@ pub fn shard_of(key: &str, shard_count: usize) -> usize {
 }
 
 /// Returns the nodes that store a shard when the cluster starts, beginning with its leader.
-pub fn replicas(shard: usize, node_count: usize, replicas: usize) -> impl Iterator<Item = usize> {
-    preferred_nodes(shard, node_count).take(replicas)
+pub fn replicas(
+    shard: usize,
+    node_count: usize,
+    replica_count: usize,
+) -> impl Iterator<Item = usize> {
+    preferred_nodes(shard, node_count).take(replica_count)
 }
 
 /// Returns all nodes in order of preference as replicas of a shard. Shard *n* prefers node *n*, followed by that node's

@@ -75,9 +75,11 @@ struct Outcomes {
 }
 
 impl Outcomes {
-    fn of(f: &str, run: &Run) -> Self {
+    fn of(operation_name: &str, run: &Run) -> Self {
         let mut outcomes = Self::default();
-        for (_, completion) in requests(run).filter(|(invocation, _)| invocation.f == f) {
+        for (_, completion) in
+            requests(run).filter(|(invocation, _)| invocation.f == operation_name)
+        {
             match completion.kind {
                 Kind::Ok => outcomes.ok += 1,
                 Kind::Fail => outcomes.refused += 1,

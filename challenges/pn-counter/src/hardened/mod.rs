@@ -68,8 +68,8 @@ impl Step for Rounds {
     }
 
     fn receive(&self, gossip: Gossip<Total>, cx: &Context) {
-        let delta = self.dissemination.handle(cx.sender(), gossip);
-        self.other_totals.borrow_mut().extend(delta);
+        let new_totals = self.dissemination.handle(cx.sender(), gossip);
+        self.other_totals.borrow_mut().extend(new_totals);
     }
 
     fn value(&self) -> i64 {

@@ -54,8 +54,8 @@ impl Shard {
             // and the new leader crashes right away, those entries may still be needed. So we truncate only once a
             // batch covers every entry that the leader had at the start of its epoch (`append.base` entries). A
             // follower that is not in sync need not wait for such a batch.
-            let reaches_epoch_start = end >= append.base || !leadership.is_in_sync(me);
-            if append.from > journal.committed_len() || !reaches_epoch_start {
+            let can_truncate = end >= append.base || !leadership.is_in_sync(me);
+            if append.from > journal.committed_len() || !can_truncate {
                 follower.needs_resend = true;
                 return Vec::new();
             }

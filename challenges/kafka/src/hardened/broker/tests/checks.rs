@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use tokio::sync::oneshot::error::TryRecvError;
 
+use super::cluster::SimulatedCluster;
 use super::faults::FaultRates;
-use super::world::SimulatedCluster;
 
 /// When a journal changes, only this many of its latest committed entries are compared with those that any broker has
 /// committed before.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rand::RngExt;
 use tokio::time::Instant;
 
-use super::world::SimulatedCluster;
+use super::cluster::SimulatedCluster;
 use crate::hardened::leadership::Leadership;
 
 /// How often each fault happens.

@@ -6,7 +6,7 @@
 
 use tokio::time::Instant;
 
-use super::alone::{SingleBroker, empty_batch, member};
+use super::single_broker::{SingleBroker, empty_batch, member};
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::journal::Entry;

@@ -1,22 +1,22 @@
 //! Randomized tests of brokers, without a runtime.
 //!
 //! Messages between brokers and replies from lin-kv are lost, duplicated, delayed and reordered far more often than on
-//! a real network. Nodes are cut off and killed. Module [`world`] simulates the cluster, module [`faults`] injects the
-//! faults, and module [`checks`] asserts the invariants.
+//! a real network. Nodes are cut off and killed. Module [`cluster`] simulates the brokers and their network, module
+//! [`faults`] injects the faults, and module [`checks`] asserts the invariants.
 //!
 //! Modules [`messages`], [`proposals`], [`recovery`] and [`takeover`] contain unit tests of a single broker.
 
-mod alone;
 mod checks;
+mod cluster;
 mod faults;
 mod messages;
 mod proposals;
 mod recovery;
+mod single_broker;
 mod takeover;
-mod world;
 
+use cluster::{EventCounts, SimulatedCluster};
 use faults::FaultRates;
-use world::{EventCounts, SimulatedCluster};
 
 const FAULTS: FaultRates = FaultRates {
     loss: 0.1,

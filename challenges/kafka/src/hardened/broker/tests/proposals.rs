@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::alone::member;
+use super::single_broker::member;
 use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::leadership::{Leadership, Proposal};

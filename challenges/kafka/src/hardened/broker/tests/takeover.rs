@@ -4,7 +4,7 @@
 //! `SingleBroker::start` takes the broker's index and the cluster size. `run_until_proposal` takes a duration in
 //! milliseconds and the nodes that reply during that time. All other nodes are *silent*.
 
-use super::alone::{SingleBroker, empty_batch, member};
+use super::single_broker::{SingleBroker, empty_batch, member};
 
 #[test]
 fn healthy_cluster_makes_no_proposals() {

@@ -21,7 +21,7 @@ pub const HOP_LATENCY: Duration = Duration::from_millis(100);
 /// its lower bound, and the difference between the two. The difference is computed for each element before the median
 /// is taken. Times are measured from the element's acknowledgement.
 pub fn median_latencies(run: &Run) -> [Duration; 3] {
-    let partitions = Partitions::of(run);
+    let partitions = Partitions::from_run(run);
     let last_miss_times = last_misses(run);
     let latencies = successful_ops(run, "add").map(|(add, ack)| {
         let last_miss = last_miss_times.get(&int_value(&ack.value)).copied();
@@ -92,7 +92,7 @@ fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
 struct Partitions(Vec<(Duration, BTreeSet<(usize, usize)>)>);
 
 impl Partitions {
-    fn of(run: &Run) -> Self {
+    fn from_run(run: &Run) -> Self {
         let mut partitions = vec![(Duration::ZERO, BTreeSet::new())];
         for op in run.history().iter() {
             match &*op.f {
@@ -106,22 +106,23 @@ impl Partitions {
         Self(partitions)
     }
 
-    /// Returns the earliest time at or after `at` when the link from `from` to `to` is open.
-    fn next_open_time(&self, from: usize, to: usize, at: Duration) -> Duration {
+    /// Returns the earliest time at or after `time` when the link from `sender` to `receiver` is open.
+    fn next_open_time(&self, sender: usize, receiver: usize, time: Duration) -> Duration {
         let ends = self.0.iter().skip(1).map(|(start, _)| *start);
         let phases = self.0.iter().zip(ends.chain([Duration::MAX]));
-        let mut open_phases = phases
-            .filter(|((_, blocked_links), end)| *end > at && !blocked_links.contains(&(to, from)));
+        let mut open_phases = phases.filter(|((_, blocked_links), end)| {
+            *end > time && !blocked_links.contains(&(receiver, sender))
+        });
         let ((start, _), _) = open_phases
             .next()
             .expect("every partition is healed in the end");
-        at.max(*start)
+        time.max(*start)
     }
 
-    /// Returns the earliest time at which every node can have an element that `origin` has at time `at`.
-    fn earliest_full_delivery(&self, origin: usize, at: Duration) -> Duration {
+    /// Returns the earliest time at which every node can have an element that node `origin` added at `added_at`.
+    fn earliest_full_delivery(&self, origin: usize, added_at: Duration) -> Duration {
         let mut arrival_times = [Duration::MAX; NODES];
-        arrival_times[origin] = at;
+        arrival_times[origin] = added_at;
         // A shortest path has at most `NODES - 1` hops.
         for _ in 1..NODES {
             for from in 0..NODES {
