@@ -20,7 +20,7 @@ pub struct Once;
 impl Step for Once {
     type Message = Element;
 
-    /// Sends an element that a client has added to all other nodes.
+    /// Sends a client's new element to all other nodes.
     fn tell(&self, element: i64, cx: &Context) {
         for peer in cx.peers() {
             cx.send(peer, &Element { element });

@@ -14,7 +14,7 @@ pub struct Retry;
 impl Step for Retry {
     type Message = Element;
 
-    /// Sends an element that a client has added to all other nodes, with retries.
+    /// Sends a client's new element to all other nodes, with retries.
     fn tell(&self, element: i64, cx: &Context) {
         for peer in cx.peers() {
             cx.deliver(peer, Element { element });
