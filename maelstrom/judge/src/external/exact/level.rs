@@ -6,9 +6,12 @@ use crate::check::txn::model;
 
 /// Defines which transactions a read must see. A read sees a transaction if it returns that
 /// transaction's write to the key, or a write that is later in the commit order. Every rule except
-/// `Uncommitted` also requires reads to return committed, final writes.
+/// `Uncommitted` also requires a read to return a committed write that was its transaction's last
+/// write to the key.
 ///
-/// Each variant lists the transactions that must be visible to the reading transaction.
+/// Each variant lists the transactions that must be visible to the reading transaction (the
+/// *reader*). "Earlier" refers to the commit order, and a *session* is the sequence of transactions
+/// of one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rule {
     /// No transaction has to be visible, and a read may return uncommitted data.
@@ -22,8 +25,8 @@ pub(super) enum Rule {
     /// The transactions that the reader's earlier micro-operations depend on, through any chain of
     /// reads and overwrites.
     MonotonicView,
-    /// All transactions up to and including the last-committed one that the reader has read from so
-    /// far.
+    /// The transactions that the reader has read from so far, and all transactions that committed
+    /// before one of them.
     MonotonicSnapshot,
     /// Every transaction that the reader reads from.
     ReadAtomic,
@@ -35,13 +38,14 @@ pub(super) enum Rule {
     Causal,
     /// The transactions that the reader depends on through any chain of reads and overwrites.
     ParallelSnapshot,
-    /// All transactions up to and including the last-committed one that the reader reads from.
+    /// The transactions that the reader reads from, and all transactions that committed before one
+    /// of them.
     Prefix,
-    /// All transactions up to and including the last-committed one that the reader reads from,
-    /// overwrites, or follows in session order or real time.
+    /// The transactions that the reader reads from, overwrites, or follows in session order or real
+    /// time, and all transactions that committed before one of them.
     Snapshot,
-    /// All earlier transactions, if the reader writes. Otherwise, the writers on which the reader
-    /// has any kind of dependency.
+    /// All earlier transactions, if the reader also writes. For a read-only reader, the writing
+    /// transactions that it depends on through any chain of dependencies.
     UpdateSerial,
     /// All earlier transactions.
     Serial,
@@ -51,8 +55,8 @@ pub(super) enum Rule {
     MonotonicReads,
     /// The session predecessors of every transaction that the reader reads from.
     MonotonicWrites,
-    /// If the reader observes a write, every transaction that the writer's session had read from
-    /// before that write, transitively.
+    /// For each write that the reader observes, the transactions that the writer's session had read
+    /// from before that write. The rule then applies to those transactions in turn.
     WritesFollowReads,
     /// The union of `ReadYourWrites`, `MonotonicReads` and `MonotonicWrites`.
     Pram,
@@ -74,10 +78,12 @@ impl Rule {
 pub(in crate::external) struct Level {
     /// The model's name, as printed in explanations.
     pub name: &'static str,
-    /// The strongest of Elle's models that this model implies. Any anomaly that Elle finds under
-    /// the implied model also violates this model.
+    /// The strongest model that this model implies and that Elle's cycle detection can check. Any
+    /// anomaly that Elle finds under the implied model also violates this model.
     pub implied_elle_model: &'static str,
     pub(super) rule: Rule,
+    /// The constraint on the commit order: none beyond data dependencies (`Data`), session order
+    /// (`Process`), or real time (`Realtime`).
     pub(super) order: Order,
 }
 
@@ -162,7 +168,7 @@ impl Level {
         self.order == Realtime
     }
 
-    /// Returns whether the commit order must respect session order but not real-time order.
+    /// Returns whether the commit order must respect session order, and need not respect real time.
     pub fn respects_session_order(self) -> bool {
         self.order == Process
     }

@@ -1,5 +1,8 @@
 //! Matches list reads with the appends that they observed. The elements of each list have a single
 //! order, and every read must return a prefix of that order.
+//!
+//! A `Node` is the index of a transaction. Each transaction that appends to a list creates one
+//! *version* of it. An element is *dirty* if a failed transaction appended it.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -15,15 +18,15 @@ use crate::edn::Value;
 struct LongestRead<'h> {
     reader: Node,
     elements: Cow<'h, [Value]>,
-    /// For each element, the append that wrote it, and the number of transactions that have
-    /// appended so far.
+    /// For each element, the append that wrote it, and the number of versions up to and including
+    /// that append.
     appends: Vec<(Write, u32)>,
 }
 
 struct ListReadResolver<'a, 'h> {
     writes: &'a Writes<'a, 'h>,
     initial_elements: &'a [Value],
-    /// For each key, whether a read may return elements that failed transactions appended.
+    /// For each key, whether a read may return dirty elements.
     may_be_dirty: Vec<bool>,
 }
 
@@ -116,8 +119,8 @@ fn as_list(value: &Value) -> Option<&[Value]> {
 }
 
 impl<'h> ListReadResolver<'_, 'h> {
-    /// Returns the elements of a read, without the initial elements and any dirty elements that the
-    /// model allows.
+    /// Returns the elements of a read, without the initial elements and without dirty elements, if
+    /// the consistency model allows those.
     fn checked_elements(
         &self,
         reader: Node,
@@ -160,6 +163,7 @@ impl<'h> ListReadResolver<'_, 'h> {
             let Some(append) = writes.get(key, element) else {
                 return Err(writes.unwritten_value_anomaly(reader, key, element));
             };
+            // For a failed append, `require_installed` returns an aborted read (G1a).
             if writes.has_failed(append) {
                 writes.require_installed(reader, key, append)?;
             }
@@ -184,8 +188,9 @@ impl<'h> ListReadResolver<'_, 'h> {
         Ok(versions)
     }
 
-    /// Returns the last of `read_appends` that another transaction made. `own_append_count` is the
-    /// number of elements that the reader itself has appended.
+    /// Returns the last of `read_appends` that a transaction other than `reader` made, with its
+    /// version count. `own_append_count` is the number of elements that the reader itself has
+    /// appended so far. Returns an anomaly if the read does not end with those elements.
     fn last_foreign_append(
         &self,
         reader: Node,

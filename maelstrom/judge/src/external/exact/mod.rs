@@ -1,14 +1,15 @@
 //! Decides whether transactions satisfy the definition of a consistency model.
 //!
 //! Elle's method (module `check::txn`) infers dependencies between transactions and looks for
-//! cycles. A history without such a cycle can still violate the model, because the order of blind
-//! writes is not observed. This module looks for a witness instead: a commit order in which every
-//! read is allowed.
+//! cycles. A history without such a cycle can still violate the model, because no read may reveal
+//! the order of blind writes (writes that do not follow a read of their key). This module looks for
+//! a witness instead: a commit order in which every read is allowed.
 //!
 //! - Module `level` maps each model to a rule for the writes that a read must see.
 //! - Module `observed` resolves each read to the transaction that wrote its value.
-//! - Module `rules` checks one transaction against its predecessors in the order. A violation lists
-//!   pairs of transactions, and at least one pair must be swapped to repair it.
+//! - Module `rules` checks one transaction against its predecessors in the order. If a read misses
+//!   a write that it must see, the resulting violation lists pairs of transactions. At least one
+//!   pair must be swapped to repair it.
 //! - Module `precedence` maintains the order, chooses pairs to swap, and backtracks.
 //!
 //! For read committed, read atomic, causal consistency and the session guarantees, a violation has
@@ -52,7 +53,7 @@ pub(in crate::external) enum Decision {
     Violated(Finding),
     /// The history cannot be checked, for this reason.
     Unknown(String),
-    /// The search exhausted its step budget.
+    /// The search exhausted its work budget; see `Search::run`.
     OutOfSteps,
 }
 
@@ -61,7 +62,10 @@ pub(in crate::external) struct Search<'h> {
     txns: Transactions<'h>,
     level: Level,
     observations: Observations,
+    /// The candidate commit order, and the constraints on it. A `Node` is a transaction, or an
+    /// auxiliary node for a point in real time.
     precedence: Precedence,
+    /// The part of the candidate order that has been checked and has no violation.
     prefix: Prefix,
     /// Every violation so far. `precedence` refers to violations by their index in this list.
     violations: Vec<Violation>,
@@ -110,8 +114,8 @@ impl<'h> Search<'h> {
         self.observations.has_unique_writes
     }
 
-    /// Continues the search until it has taken a total of `step_budget` steps. A step visits one
-    /// edge or one read.
+    /// Continues the search until it has taken a total of `step_budget` steps. A step is a unit of
+    /// work: it visits one ordering constraint or one read.
     pub fn run(&mut self, step_budget: usize) -> Decision {
         while let Some(node) = self.precedence.node_at(self.prefix.len()) {
             if self.precedence.steps + self.prefix.steps > step_budget {
@@ -137,8 +141,9 @@ impl<'h> Search<'h> {
         self.unknown_if_ambiguous(Decision::Holds)
     }
 
-    /// Returns `decision`, or `Unknown` if some reads are ambiguous. The search skips such reads,
-    /// so it can refute the history but not confirm it.
+    /// Returns `decision`, or `Unknown` if some reads are ambiguous because several writes have
+    /// their value. The search skips such reads, so it can prove a violation, but cannot prove that
+    /// the model holds.
     fn unknown_if_ambiguous(&self, decision: Decision) -> Decision {
         let ambiguity = self.observations.ambiguity.clone();
         ambiguity.map_or(decision, Decision::Unknown)
@@ -179,8 +184,9 @@ impl<'h> Search<'h> {
     }
 }
 
-/// Builds the finding for transactions that have no valid order. Every order contradicts at least
-/// one of `reads`.
+/// Builds the finding for transactions that have no valid order. `reads` describes some of their
+/// reads, of which every order contradicts at least one. It is empty if the transactions form a
+/// cycle without any search.
 fn no_order_finding(
     txns: &Transactions<'_>,
     level: Level,

@@ -1,5 +1,6 @@
-//! Extracts the facts that can be derived without a search: the committed transactions, and the
-//! write that each read observed.
+//! Extracts the facts about a history that are known before the search for a commit order begins:
+//! the committed transactions, and the write that each read observed. A `Node` is the index of a
+//! transaction, or of an auxiliary node (see `Observations`).
 
 use std::collections::BTreeMap;
 
@@ -28,7 +29,7 @@ pub(super) struct Read {
     pub version_count: u32,
 }
 
-/// The writes of a transaction to one key.
+/// A summary of all writes of one transaction to one key.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Update {
     pub key: Key,
@@ -45,7 +46,8 @@ pub(super) struct Write {
     pub ordinal: u32,
     /// Whether this is the transaction's last write to the key.
     pub is_final: bool,
-    /// Whether another write could also be the source of the value.
+    /// Whether another write gave the key the same value, so that a read of this value is
+    /// ambiguous.
     pub is_repeated: bool,
 }
 
@@ -86,8 +88,9 @@ impl<T> PerTransaction<T> {
 
 /// The reads and writes of a history's committed transactions.
 ///
-/// The precedence graph has one node for each transaction, followed by one node for each moment of
-/// [`RealTime`]. A moment is an auxiliary node that marks the completion of one transaction.
+/// The search orders one node for each transaction, and one node for each *moment* of [`RealTime`].
+/// A moment is an auxiliary node that marks the completion of one transaction, and is used to
+/// express real-time order. The moments are numbered after the transactions.
 pub(super) struct Observations {
     pub data_type: DataType,
     /// Whether each transaction committed. An indeterminate transaction counts as committed if any
@@ -96,7 +99,8 @@ pub(super) struct Observations {
     pub reads: PerTransaction<Read>,
     /// The updates of each transaction, sorted by key.
     updates: PerTransaction<Update>,
-    /// For each list, the writers of its observed elements, in list order.
+    /// For each key of a list-append history, the transactions that appended the elements that some
+    /// read returned, in list order. The lists are empty for registers.
     pub versions: Vec<Vec<Node>>,
     /// For each transaction, its predecessor in the same session. Empty if the model has no
     /// sessions.
@@ -185,7 +189,8 @@ impl Observations {
     pub fn fixed_edges(&self, level: Level) -> Vec<(Node, Node)> {
         let txn_count = self.is_committed.len();
         let mut edges = Vec::new();
-        // Unobserved appends come after all observed appends.
+        // The appends that some read returned have a known order. All other appends come after
+        // them.
         let mut observed_appends = HashSet::default();
         for (key, versions) in (0..).zip(&self.versions) {
             edges.extend(versions.windows(2).map(|pair| (pair[0], pair[1])));
@@ -198,6 +203,8 @@ impl Observations {
             add_predecessor(self.moment_before(node));
             add_predecessor(self.session_predecessor(node));
             for read in self.reads.get(node) {
+                // A writer precedes its reader. Under read uncommitted, that is required only if
+                // the reader also writes the key.
                 let is_overwritten = || self.find_update(node, read.key).is_some();
                 add_predecessor(
                     read.source
@@ -250,8 +257,8 @@ impl Observations {
                 let Some(earlier_write) = by_value.insert((key, mop.value), write) else {
                     continue;
                 };
-                // A client may retry a failed write with the same value. Only dirty reads can see
-                // the failed write.
+                // A client may retry a failed write with the same value. That makes a read
+                // ambiguous only if the model allows dirty reads, which can see the failed write.
                 let is_visible =
                     |write: Write| rule == Rule::Uncommitted || !txns.all[write.txn].is_failed();
                 let is_repeated = is_visible(earlier_write) && is_visible(write);
@@ -350,7 +357,8 @@ impl Observations {
 }
 
 /// Returns the session predecessor of each transaction. An indeterminate transaction can commit at
-/// any later time, so it has a predecessor but is not the predecessor of any transaction.
+/// any later time, so it has a predecessor but is not the predecessor of any transaction. The same
+/// goes for a failed transaction, which never commits.
 fn session_predecessors(txns: &Transactions<'_>) -> Vec<Option<Node>> {
     let mut latest_txn_by_process = BTreeMap::new();
     let mut predecessors = Vec::with_capacity(txns.all.len());
@@ -378,8 +386,9 @@ impl<'h> Writes<'_, 'h> {
         self.txns.all[write.txn].is_failed()
     }
 
-    /// Returns an anomaly unless `write`, which `reader` observed, is the committed, final write of
-    /// another transaction.
+    /// Checks that `write`, which `reader` observed, was *installed*: it must be another
+    /// transaction's last write to the key, and that transaction must not have failed. Returns an
+    /// anomaly otherwise.
     pub fn require_installed(
         &self,
         reader: Node,

@@ -1,10 +1,13 @@
-//! A total order that respects a growing set of precedence constraints, with backtracking.
+//! Maintains a candidate commit order: a total order of nodes (transactions) that respects a
+//! growing set of precedence constraints.
 //!
 //! Each constraint is an edge of an acyclic graph. An edge is fixed from the start, chosen by the
-//! search, or implied by other edges. A violation of the consistency model lists pairs of nodes,
-//! and one pair must be swapped. If no pair can be swapped, the search reverses the latest choice
-//! that led to the conflict. Unrelated choices are kept, so the costs of independent parts of a
-//! long history add up instead of multiplying (Ginsberg, "Dynamic Backtracking", 1993).
+//! search, or implied by other edges. When the order violates the consistency model, the caller
+//! lists pairs of nodes, of which one must be swapped. Swapping a pair adds an edge. That edge is a
+//! *choice* if other pairs remain untried, and is implied otherwise. If no pair can be swapped, the
+//! search reverses the latest choice that led to the conflict. Unrelated choices are kept, so the
+//! costs of independent parts of a long history add up instead of multiplying (Ginsberg, "Dynamic
+//! Backtracking", 1993).
 
 use std::collections::BTreeSet;
 
@@ -29,9 +32,10 @@ struct Edge {
 struct Proof {
     /// The chosen edges that the proof depends on.
     choices: BTreeSet<EdgeId>,
-    /// The edges that are direct premises.
+    /// The edges from which the conclusion follows directly.
     edges: Vec<EdgeId>,
-    /// The indices of the violations that are direct premises.
+    /// The violations from which the conclusion follows directly, as indices into the caller's
+    /// list.
     violation_indices: Vec<usize>,
 }
 
@@ -50,7 +54,9 @@ pub(super) struct Refutation {
 }
 
 pub(super) struct Precedence {
+    /// The nodes, in their current order.
     order: Vec<u32>,
+    /// The position of each node in `order`.
     positions: Vec<u32>,
     edges: Vec<Edge>,
     /// For each node, the head of the linked list of its incoming edges.
@@ -90,7 +96,8 @@ impl Precedence {
         for &(first, second) in edges {
             precedence.link_edge(first, second);
         }
-        // Each node on the path is paired with its next edge to follow.
+        // The path of a depth-first search. Each node is paired with its next incoming edge to
+        // follow.
         let mut path: Vec<(Node, EdgeId)> = Vec::new();
         for root in 0..node_count {
             if precedence.positions[root] == UNSEEN {
@@ -132,7 +139,7 @@ impl Precedence {
     ///
     /// # Errors
     ///
-    /// Returns a refutation if no pair can be swapped under any earlier choices.
+    /// Returns a refutation if no pair can be swapped, and reversing earlier choices does not help.
     pub fn swap_one_pair(
         &mut self,
         pairs: &[(Node, Node)],
@@ -195,7 +202,7 @@ impl Precedence {
         if end < start {
             return Ok(());
         }
-        // The search is breadth first, because shorter paths depend on fewer choices.
+        // Follow the incoming edges breadth first, because shorter paths depend on fewer choices.
         let mut nodes_to_move = vec![node as u32];
         let mut visited_count = 0;
         while visited_count < nodes_to_move.len() && self.reached_by[other] == NO_EDGE {

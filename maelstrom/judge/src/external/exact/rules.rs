@@ -1,4 +1,9 @@
-//! Checks the reads of a transaction against the transactions that precede it in a candidate commit order.
+//! Checks the reads of a transaction against the transactions that precede it in a candidate commit
+//! order.
+//!
+//! A `Node` is a transaction, or a *moment*: an auxiliary node that marks a completion in real
+//! time. A `Rule` specifies which writes a read must see. A read is *stale* if its key has a later
+//! write that precedes the reader in the order. Not every rule forbids a stale read.
 
 use foldhash::HashSet;
 
@@ -12,6 +17,7 @@ use crate::check::txn::transaction::Key;
 pub(super) struct Violation {
     pub reader: Node,
     pub read: Read,
+    /// The transaction whose write the read should have seen.
     pub missed: Node,
     /// The transactions through which the reader depends on `missed`.
     pub intermediates: Vec<Node>,
@@ -38,7 +44,7 @@ enum Dependency {
 enum ChainState {
     /// At the reader.
     Start,
-    /// At a transaction that the reader need not see.
+    /// At a transaction that the reader need not see, but through which the chain may continue.
     Intermediate,
     /// At an earlier transaction of the reader's session. The reader must see that transaction.
     OwnSession,
@@ -68,14 +74,15 @@ fn next_chain_state(rule: Rule, chain: ChainState, dependency: Dependency) -> Op
     })
 }
 
-/// A transaction that a chain has reached.
+/// One link in a chain of dependencies: a transaction that the traversal has reached.
 #[derive(Clone, Copy)]
 struct Link {
     node: Node,
     chain: ChainState,
     /// The index of the previous link.
     previous_link: usize,
-    /// The two transactions whose order creates this dependency, or `None` if that order is fixed.
+    /// The two transactions whose order creates the dependency that led to this link, or `None` if
+    /// that order is fixed.
     pair: Option<(Node, Node)>,
 }
 
@@ -86,10 +93,11 @@ pub(super) struct Prefix {
     positions: Vec<u32>,
     /// The writers of each key, in order.
     writers: Vec<Vec<Node>>,
-    /// For each key, the update transactions that read the key, in commit order. Each reader is
-    /// paired with the writer of the value that it read.
+    /// For each key, the transactions that read it, in commit order. Read-only transactions are
+    /// omitted. Each reader is paired with the writer of the value that it read, or `None` for the
+    /// initial value.
     readers: Vec<Vec<(Node, Option<Node>)>>,
-    /// For each point in real time, the last-committed transaction among those that had completed
+    /// For each moment, the transaction that comes last in the order among those that had completed
     /// by then.
     last_txn_at_moment: Vec<Node>,
     /// The work so far, in reads and dependencies visited.
@@ -196,8 +204,8 @@ impl Prefix {
         None
     }
 
-    /// Returns the violation if `rule` forbids this stale read. A stale read misses the next write
-    /// to its key and all later writes.
+    /// Returns `stale_read`, with its pairs filled in, if `rule` forbids it. Returns `None` if the
+    /// read is allowed. Initially, `stale_read.missed` is the first writer that the read missed.
     fn check_stale_read(
         &mut self,
         mut stale_read: Violation,
@@ -220,7 +228,8 @@ impl Prefix {
         must_see_all_writes.then_some(stale_read)
     }
 
-    /// Returns the violation if the reader's snapshot must include the missed write.
+    /// Returns the violation if the reader's snapshot must include the missed write. A snapshot is
+    /// a prefix of the order, and must extend to every transaction that the rule makes visible.
     fn check_snapshot(
         &mut self,
         mut stale_read: Violation,
@@ -330,9 +339,9 @@ impl Prefix {
         None
     }
 
-    /// Calls `visit` for each transaction on which `node` has this kind of dependency. The second
-    /// argument is the pair of transactions whose order creates the dependency, if that order can
-    /// change.
+    /// Calls `visit` for each transaction on which `node` has this kind of dependency. `visit` also
+    /// receives the pair of transactions whose order creates the dependency, or `None` if that
+    /// order is fixed.
     fn for_each_dependency(
         &self,
         node: Node,
@@ -405,8 +414,9 @@ impl Prefix {
 /// The bounds of the search for dependencies that are relevant to a read.
 #[derive(Clone, Copy)]
 struct DependencyWindow {
-    /// The position of the first write that the read missed.
+    /// The position of the first writer that the read missed. Earlier transactions are ignored.
     start: u32,
-    /// How many of the dependent transaction's micro-operations to consider.
+    /// Only the dependencies that arise from this many leading micro-operations of a transaction
+    /// are followed.
     mop_limit: u32,
 }

@@ -1,9 +1,10 @@
-//! Withholds a verdict that depends on the meaning of an unknown field.
+//! Withholds a verdict that depends on the meaning of an unrecognized field in the history file.
 //!
 //! Each such field raises a [question](super::questions): does the field have a certain meaning or
-//! not? If a file has one open question, the history is checked under both answers, and the verdict
-//! stands if the two results agree. A file with several open questions gets no verdict, so at most
-//! one additional check is needed.
+//! not? A question is *open* if its answer could change the verdict. If a file has one open
+//! question, the history is checked under both answers, and the verdict is withheld if the two
+//! results contradict each other. A file with several open questions always gets an unknown
+//! verdict, so at most one additional check is needed.
 
 use super::check_result::{CheckResult, WithRemarks};
 use super::questions::{Impact, Question};
@@ -11,7 +12,8 @@ use super::{NamedModel, Options};
 use crate::check::{Analysis, Verdict};
 use crate::external::reader::{Transcript, option};
 
-/// Returns `analysis`, or an unknown verdict that lists the open questions on which the result depends.
+/// Returns `analysis` if its verdict does not depend on `questions`. Otherwise returns an unknown
+/// verdict that lists the open questions.
 pub(super) fn withhold_if_ambiguous(
     analysis: Box<dyn Analysis>,
     mut questions: Vec<Question>,

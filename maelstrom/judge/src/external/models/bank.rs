@@ -18,11 +18,13 @@ const BALANCE_FIELDS: &str = "balance amount value total";
 
 /// The balances that one read returned.
 struct Balances<'h> {
+    /// The read operation.
     attempt: &'h Attempt,
     accounts: BTreeSet<Value>,
     /// The sum of the balances, in billionths.
     total: i128,
-    /// The maximum rounding error of the total, in billionths.
+    /// The maximum rounding error of the total, in billionths: one for each balance that is a
+    /// float.
     max_rounding_error: i128,
     /// The first account with a negative balance.
     overdrawn_account: Option<Value>,
@@ -30,7 +32,7 @@ struct Balances<'h> {
 
 /// Checks a history of `transfer` and `read` operations. A read returns the balances of all accounts.
 ///
-/// Every read must show the same accounts with the same total, and no negative balance unless
+/// Every read must show the same accounts with the same total. A balance may be negative only if
 /// overdrafts are allowed. If `settings` does not specify the total, the first read determines the
 /// expected total.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
@@ -122,7 +124,8 @@ fn parse_balances<'h>(read: &'h Attempt, result: &Value) -> Option<Balances<'h>>
     Some(balances)
 }
 
-/// Returns the name and balance of the account at position `index` of a list.
+/// Returns the name and balance of the account at position `index` of a list. An account without a
+/// name is named by its index.
 fn parse_account(index: usize, account: &Value) -> Option<(Value, &Value)> {
     if let Some([account, balance]) = account.as_seq() {
         return Some((account.clone(), balance));

@@ -1,9 +1,10 @@
-//! Converts the operations on an object to the canonical form that the models expect.
+//! Converts the operations on an object, such as a register or a queue, to the canonical form that
+//! the models expect.
 //!
 //! The models are independent of file formats. Module [`wrapping`](super::wrapping) unwraps
-//! arguments, module [`survey`](super::survey) locates the keys, and module
-//! [`replies`](super::replies) interprets the responses. This module then turns each operation into
-//! a [`Call`] with these values:
+//! arguments, module [`conventions`](super::conventions) locates the keys, and module
+//! [`responses`](super::responses) interprets the responses. This module then turns each operation
+//! into a [`Call`] with these values:
 //!
 //! | operation | argument | result |
 //! |---|---|---|
@@ -15,21 +16,23 @@
 //! A rejected operation becomes `fail`, and an operation with an unknown outcome becomes `info`.
 
 use super::catalog::REGISTER_READ;
+use super::conventions::{Conventions, ReturnedTotal};
 use super::objects::OperationPair;
 use super::operations::Role;
-use super::replies::ResponseMeanings;
-use super::survey::{Conventions, ReturnedTotal};
+use super::responses::ResponseMeanings;
 use super::{CasReturns, Keys};
 use crate::edn::{Cell, Value};
 use crate::history::{Kind, Transcript};
 
-/// An operation on an object.
+/// An operation in canonical form. A `Cell` is a compact handle for a value in the transcript (the
+/// parsed file).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
     pub argument: Cell,
-    /// The value of the completion.
+    /// The result, as defined by the table in the module comment.
     pub result: Cell,
-    /// The positions of the invocation and the completion. They are equal if there is no completion.
+    /// The positions of the invocation and the completion in the transcript. They are equal if
+    /// there is no completion.
     pub positions: [u32; 2],
     /// The index of the function in the model's list of functions.
     pub function: u8,
@@ -134,8 +137,9 @@ impl OperationSplitter<'_> {
                 None => (outcome().unwrap_or(Kind::Ok), Cell::NIL),
             },
             (Some(Kind::Ok), Role::Cas) => {
-                let is_value = answer.is_nil_or_absent() && responses.cas_may_return_nil;
-                let outcome = outcome().filter(|_| !is_value);
+                let found_empty_register =
+                    answer.is_nil_or_absent() && responses.cas_may_return_nil;
+                let outcome = outcome().filter(|_| !found_empty_register);
                 match outcome.or_else(|| self.cas_outcome(answer, argument, responses.cas_returns))
                 {
                     Some(outcome) => (outcome, argument),
@@ -154,8 +158,9 @@ impl OperationSplitter<'_> {
         }
     }
 
-    /// Returns the outcome of a compare-and-set that returned data. Returns `None` if the comparison
-    /// failed, in which case the operation counts as a read of that data.
+    /// Returns the outcome of a compare-and-set that returned data rather than a status. The
+    /// outcome is `info` if the data does not show whether the operation took effect. Returns
+    /// `None` if the comparison failed, in which case the operation counts as a read of that data.
     fn cas_outcome(
         &self,
         answer: Cell,
@@ -193,7 +198,7 @@ impl OperationSplitter<'_> {
     }
 }
 
-/// Converts a compare-and-set to a read of the value that it found.
+/// Converts a compare-and-set whose comparison failed to a read of the value that it found.
 fn cas_as_read(pair: &OperationPair<'_>, found_value: Cell) -> Call {
     Call {
         argument: Cell::NIL,

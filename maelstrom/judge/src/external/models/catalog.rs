@@ -23,7 +23,7 @@ const CAS: Function = function(
     "compareandset compareandswap compareexchange",
 );
 const REGISTER: &[Function] = &[READ, WRITE, CAS];
-/// The index of `read` among the functions of a register.
+/// The index of `READ` in `REGISTER`.
 pub(super) const REGISTER_READ: u8 = 0;
 const ENQUEUE: Function = function(
     "enqueue",

@@ -25,9 +25,9 @@ impl CheckResult {
         }
     }
 
-    /// Returns an invalid verdict whose text lists the operations in `proof`. Each operation is
-    /// paired with the history index (of its invocation or its completion) that the finding refers
-    /// to.
+    /// Returns an invalid verdict whose text lists the operations in `proof`. Each element of
+    /// `proof` is an operation and the history index under which the finding cites it. That is the
+    /// index of either its invocation or its completion.
     pub(super) fn with_proof(
         anomaly: &str,
         summary: &str,
@@ -70,7 +70,7 @@ impl Analysis for CheckResult {
     }
 }
 
-/// An analysis with additional remarks.
+/// Wraps an analysis to add remarks, which are notes for the user that do not affect the verdict.
 #[derive(Debug)]
 pub(super) struct WithRemarks<A: ?Sized>(pub Vec<String>, pub Box<A>);
 

@@ -1,8 +1,8 @@
 //! Checks queues and stacks.
 //!
-//! Most histories add each element only once. Every violation then matches one of a few patterns,
-//! which modules [`queue`] and [`stack`] detect in about the time that sorting takes. A history
-//! with repeated elements falls back to the general linearizability search.
+//! Most histories add each element only once. Every violation then matches one of a few patterns.
+//! Modules [`queue`] and [`stack`] detect these patterns about as fast as the operations can be
+//! sorted. A history with repeated elements falls back to the general linearizability search.
 
 use super::check_result::CheckResult;
 use super::elements::{CollectionStep, Elements};
@@ -30,8 +30,8 @@ pub(super) enum Collection {
 pub(super) enum CollectionOp {
     /// Adds an element.
     Add(Value),
-    /// Removes this element, or returns nil from an empty collection. `None` means that there was
-    /// no response, so the element is unknown.
+    /// Removes an element. `Some(Value::Nil)` means that the collection was empty. `None` means
+    /// that there was no response, so the element is unknown.
     Remove(Option<Value>),
 }
 
@@ -60,13 +60,16 @@ impl Collection {
         result.unwrap_or_else(|unknown| Box::new(unknown))
     }
 
-    /// Checks the steps for violation patterns. Returns `None` if the patterns cannot decide the
-    /// history.
+    /// Checks the steps (single additions and removals) for violation patterns. Returns `None` if
+    /// the patterns cannot decide whether the history is valid.
     fn check_patterns(self, steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
         let mut elements = match Elements::from_steps(steps) {
             Ok(elements) => elements?,
             Err(violation) => return Some(violation),
         };
+        // A removal without a response is indeterminate, and may have removed any element. Guess
+        // which one by giving each missing element a deadline: the time by which it must be removed
+        // to avoid a violation.
         let all_elements = elements.all.clone();
         let are_deadlines_met = match self {
             Collection::Queue => {
@@ -77,7 +80,8 @@ impl Collection {
                 stack::pop_deadline(element, &all_elements)
             }),
         };
-        let is_certain = elements.indeterminate_removals.is_empty() || !are_deadlines_met;
+        // If the deadlines cannot be met, no other guess would avoid a violation either.
+        let is_violation_certain = elements.indeterminate_removals.is_empty() || !are_deadlines_met;
         let order_violation = match self {
             Collection::Queue => queue::fifo_violation(&elements.all),
             Collection::Bag => None,
@@ -85,8 +89,8 @@ impl Collection {
         };
         match order_violation.or_else(|| elements.find_false_empty_result(self.name())) {
             None => Some(CheckResult::default()),
-            // The indeterminate removals may have removed different elements.
-            Some(_) if !is_certain => None,
+            // The violation may be due to a wrong guess about the indeterminate removals.
+            Some(_) if !is_violation_certain => None,
             violation => violation,
         }
     }
@@ -140,8 +144,8 @@ impl Model for Collection {
 
     fn may_explain(&self, unanswered: &CollectionOp, op: &CollectionOp) -> bool {
         match (unanswered, op) {
-            // Additions and indeterminate removals are legal in every state, so they never depend
-            // on another operation having taken effect.
+            // If `op` is an addition or an indeterminate removal, it has no result that
+            // `unanswered` could have influenced.
             (_, CollectionOp::Add(_) | CollectionOp::Remove(None)) => false,
             (CollectionOp::Add(element), CollectionOp::Remove(Some(removed_element))) => {
                 removed_element == element
@@ -163,8 +167,8 @@ impl Sequential for Collection {
         })
     }
 
-    /// Splits operations into steps. A drain becomes one removal per element, and a final removal
-    /// that finds nothing.
+    /// Splits operations into steps. A drain (an operation that removes all elements) becomes one
+    /// removal per element, and a final removal that finds nothing.
     fn steps<'a>(&self, attempts: &'a [Attempt]) -> Result<Vec<CollectionStep<'a>>, CheckResult> {
         let mut steps = Vec::with_capacity(attempts.len());
         for attempt in attempts {

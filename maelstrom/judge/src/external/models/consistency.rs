@@ -1,5 +1,5 @@
-//! Determines which options, including `--consistency`, a model supports. An unsupported option
-//! makes the verdict unknown.
+//! Determines which options, including `--consistency`, a data model such as `register` or `queue`
+//! supports. An unsupported option makes the verdict unknown.
 
 use super::{Checker, NamedModel, Options};
 use crate::check::txn::model_names;
@@ -18,22 +18,28 @@ pub(super) fn unsupported_option_error(
     options: &Options<'_>,
 ) -> Option<String> {
     let model_is = |names: &[&str]| names.contains(&model.name);
-    let has_initial = model_is(&["register", "cas-register", "counter", "string-kv"])
+    let supports_initial = model_is(&["register", "cas-register", "counter", "string-kv"])
         || matches!(model.checker, Checker::Transactions(..));
-    let has_keys = matches!(model.checker, Checker::Objects(..));
-    let has_consistency = !model_is(&["bank", "log"]);
-    let has_sums = options.increments_return_sums.is_some();
+    let supports_keys = matches!(model.checker, Checker::Objects(..));
+    let supports_consistency = !model_is(&["bank", "log"]);
+    let is_increments_return_given = options.increments_return_sums.is_some();
+    // Each row has an option, whether it was given, and whether the model supports it.
     let (option, ..) = [
-        ("--initial", !options.initial.is_nil(), has_initial),
+        ("--initial", !options.initial.is_nil(), supports_initial),
         (
             "--consistency",
             !options.consistency.is_empty(),
-            has_consistency,
+            supports_consistency,
         ),
-        ("--keys", options.keys.is_some(), has_keys),
-        // The other models always treat `nil` as the absence of a value.
+        ("--keys", options.keys.is_some(), supports_keys),
+        // Only a counter rejects this option. For registers it has an effect, and the remaining
+        // models already treat `nil` as the absence of a value.
         ("--strict-nil", options.strict_nil, !model_is(&["counter"])),
-        ("--increments-return", has_sums, model_is(&["counter"])),
+        (
+            "--increments-return",
+            is_increments_return_given,
+            model_is(&["counter"]),
+        ),
         (
             "--cas-returns",
             options.cas_returns.is_some(),
@@ -42,7 +48,7 @@ pub(super) fn unsupported_option_error(
         (
             "--numbers-as-text",
             options.numbers_as_text,
-            has_keys && !model_is(&["bank", "mutex"]),
+            supports_keys && !model_is(&["bank", "mutex"]),
         ),
         ("--total", options.total.is_some(), model_is(&["bank"])),
         ("--overdrafts", options.overdrafts, model_is(&["bank"])),
@@ -67,7 +73,8 @@ pub(super) fn needs_real_time(options: &Options<'_>) -> bool {
     options.consistency.is_empty() || options.consistency.iter().any(is_real_time)
 }
 
-/// Returns whether all requested consistency models are weaker than linearizability.
+/// Returns whether all requested consistency models are weaker than linearizability. Returns false
+/// if none was requested, because linearizability is the default.
 pub(super) fn is_weaker_than_linearizability(options: &Options<'_>) -> bool {
     let is_linearizable =
         |name: &String| Level::from_name(name).is_some_and(Level::is_linearizable);

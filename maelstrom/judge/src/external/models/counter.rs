@@ -12,7 +12,7 @@ use crate::edn::Value;
 use crate::history::History;
 
 /// Checks a history of `add`, `subtract` and `read`. Under `eventual` consistency, only the final
-/// reads are checked.
+/// reads are checked: those that began after the last update.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let model = match Counter::new(&settings.initial) {
         Ok(model) => model,
@@ -21,6 +21,7 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     if !settings.is_eventual {
         return object::check(&model, object);
     }
+    // If an operation is malformed, leave it to the general checker, which reports that operation.
     let is_malformed = |attempt: &Attempt| {
         model
             .operation(attempt.f, &attempt.argument, attempt.result.as_ref())
@@ -78,7 +79,8 @@ fn with_final_reads(history: &History, initial: i128) -> History {
     rewritten_history
 }
 
-/// Returns the amount that an operation adds. The default amount is 1.
+/// Returns the amount that an operation adds, which is negative for `subtract`. A `nil` argument
+/// counts as 1. Returns `None` if the argument is not an integer.
 fn delta(f: &str, value: &Value) -> Option<i128> {
     let amount = match value {
         Value::Nil => 1,

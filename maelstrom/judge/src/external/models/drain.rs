@@ -1,7 +1,8 @@
 //! Checks the order of the elements within a drain.
 //!
 //! A drain is a sequence of dequeues, the last of which finds the queue empty. The other queue
-//! checks treat those dequeues as concurrent.
+//! checks treat those dequeues as concurrent, and so accept them in any order. In this module, a
+//! *step* is one enqueue or dequeue.
 
 use std::collections::BTreeMap;
 
@@ -14,11 +15,13 @@ use crate::check::object::Model;
 use crate::check::{Analysis, Verdict};
 use crate::edn::Value;
 
-/// The search is skipped if the history has more steps than this, because each search state holds a
-/// copy of the queue.
+/// The linearizability search is skipped if the history has more steps than this, because each
+/// search state holds a copy of the queue.
 const MAX_SEARCH_STEPS: usize = 60;
 
-/// Checks the order within each drain, given a history that is otherwise valid.
+/// Checks the order within each drain, given a history that is otherwise valid. First looks for a
+/// simple reordering in a FIFO queue, and then runs a linearizability search. `name` names the
+/// collection in explanations.
 pub(super) fn check_order(
     collection: Collection,
     steps: &[CollectionStep<'_>],
@@ -85,6 +88,8 @@ fn find_reordered_drain(steps: &[CollectionStep<'_>]) -> Option<CheckResult> {
 struct OrderedDrainModel(Collection);
 
 impl Model for OrderedDrainModel {
+    /// The contents of the collection, and the number of removals that each drain has made so far.
+    /// A drain is identified by its invocation index.
     type State = (Vec<Value>, BTreeMap<usize, usize>);
     /// An addition or a removal. If the removal is part of a drain, the second element holds the
     /// drain's invocation index and the removal's position within the drain.

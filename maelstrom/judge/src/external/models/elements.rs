@@ -1,7 +1,9 @@
 //! Tracks the lifetime of each element of a queue or stack, provided that no element is added twice.
 //!
-//! An indeterminate operation has no end time. An indeterminate addition counts if its element was
-//! observed, and is ignored otherwise. An indeterminate removal can account for one missing element.
+//! Times are history indices, and `usize::MAX` means never. An indeterminate operation (one without
+//! a response) has no end time. An indeterminate addition counts if some removal returned its
+//! element, and is ignored otherwise. An indeterminate removal can account for one element that no
+//! other removal returned.
 
 use std::collections::BTreeMap;
 
@@ -90,7 +92,8 @@ impl<'a> Elements<'a> {
     }
 
     /// Assigns the indeterminate removals to the elements that have no recorded removal, earliest
-    /// deadline first. Returns whether all deadlines can be met.
+    /// deadline first. Returns whether all deadlines can be met. Returns true if there are no such
+    /// removals.
     ///
     /// `deadline` returns the time by which an element must be removed to avoid a violation.
     pub(super) fn assign_indeterminate_removals(
@@ -131,7 +134,7 @@ impl<'a> Elements<'a> {
     }
 
     /// Finds a removal that returned nothing, although the collection was certainly nonempty
-    /// throughout the operation.
+    /// throughout the operation. `name` names the collection in the explanation.
     pub(super) fn find_false_empty_result(&self, name: &str) -> Option<CheckResult> {
         let is_present = |element: &&Element<'_>| element.present_from() < element.present_until();
         let nonempty_periods =
@@ -173,8 +176,9 @@ impl<'a> Elements<'a> {
     }
 }
 
-/// Splits the elements into groups wherever the collection may have been empty. Returns each group
-/// with the time until which at least one of its elements was present.
+/// Splits the elements into groups wherever the collection may have been empty. Each group covers
+/// one period in which the collection was certainly nonempty. Returns each group with the end of
+/// its period.
 pub(super) fn split_where_empty<'a>(
     mut elements: Vec<Element<'a>>,
 ) -> Vec<(usize, Vec<Element<'a>>)> {

@@ -1,9 +1,10 @@
-//! Looks for evidence that a field is not part of the key.
+//! Looks for evidence that an unrecognized field of a history file is not part of the key.
 //!
-//! The evidence is a *cross-key read*. Suppose that the field is part of the key. A cross-key read
-//! returns a value that was never written under the read's own key, which is invalid under every
-//! consistency model. This test takes one pass and needs no checker. It settles most of the
-//! questions about keys that module [`questions`](super::questions) raises.
+//! Suppose that the field is part of the key. A *cross-key read* is then a read that returns a
+//! value that was never written under the read's own key. Such a read is invalid under every
+//! consistency model, so either the field is not part of the key or the history is invalid. Finding
+//! such a read takes one pass and needs no checker. This settles most of the questions about
+//! possible key fields that module [`questions`](super::questions) raises.
 
 use foldhash::HashSet;
 

@@ -1,5 +1,5 @@
-//! Checks each object separately. A history is linearizable if and only if the history of each
-//! object is linearizable (Herlihy and Wing, 1990).
+//! Checks each object (the register, queue or the like under one key) separately. A history is
+//! linearizable if and only if the history of each object is linearizable (Herlihy and Wing, 1990).
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -13,8 +13,8 @@ use crate::edn::Value;
 /// Objects are checked in parallel only if the history has at least this many entries.
 const PARALLEL_MIN_ENTRIES: usize = 20_000;
 
-/// The maximum number of checker threads. Additional threads would have little to do while the file is
-/// still being read.
+/// The maximum number of checker threads. More threads gain little, because reading the file then
+/// dominates the running time.
 const MAX_THREADS: usize = 8;
 
 /// The stack size of a checker thread. Values in a history may be nested hundreds of levels deep.
@@ -22,14 +22,14 @@ const STACK_BYTES: usize = 64 << 20;
 
 type KeyAnalysis = Box<dyn Analysis + Send>;
 
-/// Checks each object on its own.
+/// Checks each object on its own, and combines the results into one analysis.
 pub(super) fn check_each_object(
     objects: &Objects<'_>,
     checker: ObjectChecker,
     settings: &Settings,
     on_key: Option<OnKey<'_>>,
 ) -> Box<dyn Analysis> {
-    let mut analyses = check_all(objects, checker, settings, on_key);
+    let mut analyses = run_checker_threads(objects, checker, settings, on_key);
     if objects.len() == 1 && objects.get(0).key().is_none() {
         return analyses.remove(0).1;
     }
@@ -45,8 +45,9 @@ pub(super) fn check_each_object(
     Box::new(KeyedAnalysis::new(keys.collect(), unchecked_reason))
 }
 
-/// Checks all objects, and returns each analysis with the index of its object.
-fn check_all(
+/// Runs `checker` on every object, using one or more threads. Returns each analysis with the index
+/// of its object.
+fn run_checker_threads(
     objects: &Objects<'_>,
     checker: ObjectChecker,
     settings: &Settings,

@@ -8,9 +8,9 @@ use crate::history::{History, Kind};
 /// Checks a log history. A message that no poll returned counts as lost, on the assumption that the
 /// final polls read every log to its end.
 pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
-    let is_transactional = |f: &str| ["send", "poll", "txn"].contains(&f);
+    let is_send_poll_or_txn = |f: &str| ["send", "poll", "txn"].contains(&f);
     let is_known = |f: &str| {
-        is_transactional(f)
+        is_send_poll_or_txn(f)
             || ["assign", "subscribe", "crash"].contains(&f)
             || f.starts_with("debug")
     };
@@ -23,7 +23,7 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
         ));
     }
     if !(history.clients())
-        .any(|operation| operation.kind == Kind::Ok && is_transactional(&operation.f))
+        .any(|operation| operation.kind == Kind::Ok && is_send_poll_or_txn(&operation.f))
     {
         return Box::new(CheckResult::unknown(
             "no send or poll succeeded, so nothing was tested",
@@ -32,6 +32,7 @@ pub(super) fn check(history: &History, _: &Options<'_>) -> Box<dyn Analysis> {
     let analysis = Box::new(log::check_with_rules(history, log::Rules::Definition));
     let errors = analysis.errors().keys().filter(|error| error.invalidates());
     let note = "the history was assumed to end with polls that read each log to its end, as in Jepsen; nothing else is wrong";
+    // Mention the assumption about the final polls if it is the only reason for an invalid verdict.
     if errors.eq([&log::ErrorType::Unseen]) {
         Box::new(WithRemarks(vec![note.to_owned()], analysis))
     } else {

@@ -22,6 +22,7 @@ mod catalog;
 mod check_result;
 mod collection;
 mod consistency;
+mod conventions;
 mod counter;
 mod drain;
 mod elements;
@@ -35,12 +36,11 @@ mod questions;
 mod queue;
 mod registers;
 mod reorder;
-mod replies;
+mod responses;
 mod sequential;
 mod set;
 mod stack;
 mod steps;
-mod survey;
 mod transactions;
 mod weaker;
 mod wrapping;
@@ -75,7 +75,7 @@ pub struct NamedModel {
     pub aliases: &'static [&'static str],
     /// A short description.
     pub summary: &'static str,
-    /// The model's operations, with their common names.
+    /// The model's operations, with their aliases. Empty for transactions and logs.
     functions: &'static [Function],
     checker: Checker,
 }
@@ -88,8 +88,9 @@ type HistoryChecker = fn(&History, &Options<'_>) -> Box<dyn Analysis>;
 
 /// How a model checks a history.
 enum Checker {
-    /// Checks each object separately. The second function, if any, checks all objects together in
-    /// an order that ignores real time.
+    /// The first function checks each object (one register, queue or the like) separately. The
+    /// second function, if any, is for weaker consistency models: it searches all objects together
+    /// for an order that need not respect real time.
     Objects(ObjectChecker, Option<MultiObjectChecker>),
     /// Checks all operations together.
     EntireHistory(HistoryChecker),
@@ -113,10 +114,12 @@ pub enum Keys {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CasReturns {
-    /// The previous value. The operation succeeded if this is the expected value.
+    /// The value that the operation found, that is, the previous value. The operation succeeded if
+    /// this is the expected value.
     Found,
-    /// The resulting value. If this differs from the requested new value, the operation failed.
-    /// Otherwise the operation is indeterminate.
+    /// The value that the operation left in the register. If this differs from the requested new
+    /// value, the operation failed. Otherwise the operation is indeterminate, because the register
+    /// may already have held that value.
     Left,
     /// A version or other data, which is returned only on success.
     Version,
@@ -147,10 +150,11 @@ pub struct Options<'a> {
     /// The kind of value that a compare-and-set returns, if the response is neither a flag nor an
     /// echo of the argument. If `None`, the kind is inferred from the history.
     pub cas_returns: Option<CasReturns>,
-    /// Whether a read may return the number 1 as the text `"1"`. If this is false, the behavior is
-    /// inferred for JSON files.
+    /// Whether a read may return the number 1 as the text `"1"`. If this is false, such text still
+    /// counts as a number in a JSON file, provided that no client wrote a string or a list.
     pub numbers_as_text: bool,
-    /// Whether to return an unknown verdict instead of inferring an option that was not given.
+    /// Whether to forbid inference. If true, a history that needs an option that was not given gets
+    /// an unknown verdict.
     pub strict: bool,
     /// Whether the results for valid keys may omit all details. This speeds up the check of a long
     /// history.
@@ -207,9 +211,9 @@ impl NamedModel {
         }
     }
 
-    /// Checks a transcript against this model, like [`check`](NamedModel::check). A transcript
-    /// takes less memory than a history. The remarks of the analysis list the assumptions that were
-    /// made.
+    /// Checks a transcript against this model, like [`check`](NamedModel::check). A transcript is
+    /// the compact form in which the reader stores a history file, and takes less memory than a
+    /// history. The remarks of the analysis list the assumptions that were made.
     pub fn check_transcript(
         &self,
         transcript: &Transcript,
@@ -234,8 +238,9 @@ impl NamedModel {
             }
         }
         let questions = questions::find_questions(self, transcript, options);
-        // Disable the progress callbacks if the meaning of an unrecognized field could change the
-        // result. Otherwise the caller could report a premature result on a timeout.
+        // Each question asks what an unrecognized field means. Disable the progress callbacks if an
+        // answer could change the result. Otherwise the caller could report a premature result on a
+        // timeout.
         let open_questions = || {
             questions
                 .iter()
@@ -284,7 +289,8 @@ impl NamedModel {
     }
 
     /// Checks a transcript that may contain ties, where one operation ends at the same time as
-    /// another begins.
+    /// another begins. The reader has guessed the order of tied operations. An invalid verdict
+    /// therefore stands only if the history is also invalid when they are treated as concurrent.
     fn check_with_ties(&self, transcript: &Transcript, options: &Options<'_>) -> Box<dyn Analysis> {
         let Some(line) = transcript
             .first_ambiguous_tie
@@ -343,8 +349,9 @@ impl NamedModel {
             ),
         };
         // Operations with an uninterpreted response were checked as indeterminate, so a violation
-        // holds whatever the response means. The exception is a check of the final reads, whose
-        // result can change if some reads are ignored.
+        // holds whatever the response means. The exception is a check that relies on the final
+        // reads. It can report a false violation if one of those reads is ignored, so its verdict
+        // becomes unknown too.
         let needs_final_reads = self.name == "log"
             || (options.consistency.iter()).any(|name| consistency::is_eventual(self, name));
         let analysis = match unknown_response_hint {
@@ -437,7 +444,8 @@ fn check_entire_history(
     if clients.peek().is_none() {
         return Box::new(empty_history_result());
     }
-    // Without invocations, a history has no real-time order.
+    // A history that has only completions is never well-formed. It is checked anyway, without a
+    // real-time order.
     let has_invocations = clients.any(|operation| operation.kind == Kind::Invoke);
     if let Err(not_well_formed) = history.well_formed()
         && has_invocations

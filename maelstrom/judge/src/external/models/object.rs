@@ -1,4 +1,5 @@
-//! Checks an object with the general linearizability search, which works for any sequential model.
+//! Checks an object, such as a lock or a counter, with the general linearizability search, which
+//! works for any sequential model.
 
 use std::fmt::Debug;
 
@@ -9,8 +10,9 @@ use crate::check::Analysis;
 use crate::check::object::{Answer, Call, Model, judge as search};
 use crate::edn::Value;
 
-/// The number of configurations that a search visits before it gives up. Exhausting this budget
-/// takes a few seconds and, with small states, a few hundred megabytes.
+/// The number of configurations (a set of linearized calls with the resulting state) that a search
+/// visits before it gives up. Exhausting this budget takes a few seconds and, with small states, a
+/// few hundred megabytes.
 const SEARCH_BUDGET: usize = 2_000_000;
 
 /// The budget per call for long histories. The search uses the larger of [`SEARCH_BUDGET`] and this value
@@ -23,8 +25,8 @@ const MAX_STATES_LENGTH: usize = 200;
 
 /// A sequential model whose operations can be read from a history.
 pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
-    /// Parses an operation and its result, if any. Returns `None` if the values do not fit the
-    /// operation.
+    /// Parses an operation from its function name `f`, its argument and its result, if any. Returns
+    /// `None` if the values do not fit the operation.
     fn operation(&self, f: &str, argument: &Value, result: Option<&Value>) -> Option<Self::Op>;
 
     /// Describes a state for an explanation.
@@ -35,7 +37,8 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
         1
     }
 
-    /// Splits operations into atomic steps.
+    /// Splits operations into atomic steps. An `Attempt` is an operation that took effect, or may
+    /// have. By default, each operation is one step.
     ///
     /// # Errors
     ///
@@ -63,14 +66,14 @@ pub(super) trait Sequential: Model<Op: PartialEq + Clone, State: Debug> {
     }
 }
 
-/// Checks the history of one object.
+/// Checks whether one object is linearizable.
 pub(super) fn check(model: &impl Sequential, object: &Object<'_>) -> Box<dyn Analysis + Send> {
     let key = object.key().map(|key| format!("key {key}"));
     let name = key.unwrap_or("the history".to_owned());
     Box::new(check_attempts(model, &object.attempts(), &name))
 }
 
-/// Checks the operations on one object.
+/// Like `check`, but takes a list of operations. `name` names the object in explanations.
 pub(super) fn check_attempts<M: Sequential>(
     model: &M,
     attempts: &[Attempt],
@@ -82,7 +85,7 @@ pub(super) fn check_attempts<M: Sequential>(
     }
 }
 
-/// Checks the atomic steps on one object. An operation may consist of several steps.
+/// Like `check_attempts`, but takes operations that are already split into atomic steps.
 pub(super) fn check_steps<M: Sequential>(
     model: &M,
     steps: &[(M::Op, &Attempt)],

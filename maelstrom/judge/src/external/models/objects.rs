@@ -1,4 +1,9 @@
-//! Groups the operations of a file by object, such as a lock, a queue or one of many registers.
+//! Groups the operations of a history file by object, such as a lock, a queue or one of many
+//! registers.
+//!
+//! A *transcript* is the parsed file, and a `Cell` is a compact handle for one of its values. A
+//! *function* is an operation of the model, such as `read`. A `Call` is one operation of the
+//! history in canonical form, which is independent of the file's format.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -7,9 +12,9 @@ use foldhash::HashMap;
 
 use super::canonical::{Call, OperationSplitter, cas_arguments};
 use super::check_result::CheckResult;
+use super::conventions::Conventions;
 use super::operations::{Attempt, Function, Role, find};
-use super::replies::ResponseMeanings;
-use super::survey::Conventions;
+use super::responses::ResponseMeanings;
 use super::{Keys, NamedModel, Options, unknown_operation_result, wrapping};
 use crate::check::Analysis;
 use crate::edn::{Cell, Value};
@@ -25,15 +30,16 @@ pub(super) struct Objects<'t> {
     calls: Vec<(Cell, Vec<Call>)>,
     /// Notes that tell the user about each assumption and how to override it.
     pub notes: Vec<String>,
-    /// The command-line options that reproduce the inferred settings. The list is complete only
-    /// under [`Options::strict`].
+    /// The command-line options that reproduce the inferred settings. Some options are collected
+    /// only if [`Options::strict`] is set.
     pub cli_options: Vec<CliOption>,
     /// A message that asks the user to define an unrecognized response, and suggests options for
     /// doing so.
     pub unknown_response_hint: Option<String>,
     /// The location of the keys.
     pub keys: Keys,
-    /// The index of the first operation that lacks a key, in a file with keys.
+    /// The history index of the first operation that lacks a key although the file has keys. Such
+    /// operations belong to no object.
     pub first_keyless_operation: Option<usize>,
     /// Whether the file explicitly marks reads that found nothing.
     pub has_explicit_not_found: bool,
@@ -62,7 +68,8 @@ pub(super) struct OperationPair<'t> {
 }
 
 impl OperationPair<'_> {
-    /// Returns an additional field of the invocation, falling back to the completion.
+    /// Returns the value of the invocation's field with this meaning, falling back to the
+    /// completion's.
     pub fn field_value(&self, field: Field, transcript: &Transcript) -> Cell {
         match transcript.field_value(self.invocation, field) {
             Cell::ABSENT => transcript.field_value(self.completion, field),
@@ -71,7 +78,7 @@ impl OperationPair<'_> {
     }
 
     /// Returns whether the file records a single value for the whole operation, and that value is
-    /// the response.
+    /// the response rather than the argument.
     pub fn is_value_a_response(&self, transcript: &Transcript) -> bool {
         let is_flag = || {
             let value = transcript.cells.value(self.invocation.value);
@@ -206,7 +213,7 @@ impl<'t> Objects<'t> {
         let (mut calls, mut first_keyless_operation) = (Vec::new(), None);
         // The objects with a composite key. One part of such a key is in a field, and the other
         // part is in the value.
-        let mut composite_keys = Vec::new();
+        let mut objects_with_composite_keys = Vec::new();
         let (mut index_by_cell, mut index_by_value) = (HashMap::default(), BTreeMap::new());
         for pair in paired_operations.pairs(&transcript) {
             let Some(key) = splitter.key(&pair) else {
@@ -220,7 +227,7 @@ impl<'t> Objects<'t> {
                 let index = *index_by_value.entry(composite_key.clone()).or_insert(next);
                 if index == next {
                     calls.push((key, Vec::new()));
-                    composite_keys.push((index, composite_key));
+                    objects_with_composite_keys.push((index, composite_key));
                 }
                 calls[index].1.push(splitter.call(&pair, key, &responses));
                 continue;
@@ -237,7 +244,7 @@ impl<'t> Objects<'t> {
             }
             calls[*index].1.push(splitter.call(&pair, key, &responses));
         }
-        for (index, key) in composite_keys {
+        for (index, key) in objects_with_composite_keys {
             calls[index].0 = transcript.to_mut().cells.store_value(&key);
         }
         cli_options.extend(responses.cli_options);
@@ -293,15 +300,15 @@ impl Object<'_> {
             let [invocation, completion] = call
                 .positions
                 .map(|position| &transcript.entries[position as usize]);
-            let is_answered = call.outcome == Kind::Ok;
+            let is_ok = call.outcome == Kind::Ok;
             Attempt {
                 f: functions[usize::from(call.function)].name,
                 role: functions[usize::from(call.function)].role,
                 process: Process::Client(invocation.client().unwrap_or_default()),
                 argument: transcript.cells.value(call.argument),
-                result: is_answered.then(|| transcript.cells.value(call.result)),
+                result: is_ok.then(|| transcript.cells.value(call.result)),
                 invoked: invocation.index as usize,
-                returned: if is_answered {
+                returned: if is_ok {
                     completion.index as usize
                 } else {
                     usize::MAX

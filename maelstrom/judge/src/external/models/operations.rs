@@ -1,5 +1,5 @@
-//! Defines the functions of a model, such as `read` and `write`, and the calls to those functions
-//! in a history.
+//! Defines `Function`, an operation of a model such as `read` or `write`, and `Attempt`, a call to
+//! such a function in a history.
 
 use crate::edn::{Value, normalize_name};
 use crate::history::Process;
@@ -26,11 +26,13 @@ impl Function {
 /// How the argument and the response of an operation are interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// A query, such as a read or a removal. Only the response matters.
+    /// An operation without an argument, of which only the response matters. This includes reads,
+    /// and also removals such as `dequeue`.
     Query,
-    /// An update. The argument matters, and the response at most indicates success or failure.
+    /// An update, such as a write or an enqueue. The argument matters, and the response indicates
+    /// only success or failure.
     Update,
-    /// Compare-and-set: from one value to another.
+    /// A compare-and-set. The argument is the expected value and the new value.
     Cas,
     /// An acquisition or release of a lock. This is like `Update`, but the only possible argument
     /// is the lock's name.

@@ -1,9 +1,9 @@
-//! The last step of inference: finds unrecognized fields that seem to hold keys, outcomes or
-//! values.
+//! Finds fields of a history file whose names are unrecognized, but which seem to hold keys,
+//! outcomes or values. This is the last step in inferring the file's format.
 //!
 //! No meaning is assumed for such a field. Instead, the field raises a `Question`, which module
-//! [`ambiguity`](super::ambiguity) shows to the user if the verdict depends on the answer. This
-//! module runs no checker.
+//! [`ambiguity`](super::ambiguity) shows to the user if the verdict depends on the field's meaning.
+//! This module runs no checker.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,9 +17,11 @@ use crate::edn::Cell;
 use crate::external::reader::{AnswerKind, Entry, Field, Transcript, option};
 use crate::history::Kind;
 
-/// A history with at most this many operations could plausibly use a different object for each
-/// operation. This is also the maximum number of distinct words in a status field.
-const MAX_SMALL_COUNT: usize = 8;
+/// A field can be a status only if it has at most this many distinct words.
+const MAX_STATUS_WORDS: usize = 8;
+
+/// A history with at most this many operations could plausibly use a different key for each one.
+const MAX_SHORT_HISTORY_OPERATIONS: usize = 8;
 
 /// A meaning that a field may have.
 #[derive(Clone, Copy)]
@@ -53,12 +55,14 @@ const AS_VALUE: CandidateMeaning = meaning(Field::Value, "value", "holds the val
 const AS_ANSWER: CandidateMeaning = meaning(Field::Answer, "answer", "holds the answers");
 const AS_KEY: CandidateMeaning = meaning(Field::Key, "key", "is a key");
 
-/// The verdicts that a question can change.
+/// The verdicts that could change if a field turns out to have the suspected meaning.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Impact {
+    /// Both a valid and an invalid verdict could change.
     Any,
+    /// Only an invalid verdict is called into question.
     Invalid,
-    /// No verdict. The question is only a remark on an invalid history.
+    /// The verdict stands. If it is invalid, the question is added as a remark.
     Remark,
 }
 
@@ -110,11 +114,13 @@ pub(super) fn find_questions(
         .collect()
 }
 
-/// The values of one field across all entries.
+/// An unrecognized field, with the history in which it appears.
 struct UnknownField<'t> {
     model: &'t NamedModel,
     transcript: &'t Transcript,
+    /// For each invocation the position of its completion, and vice versa.
     counterparts: &'t [u32],
+    /// The interned name of the field.
     name: u32,
 }
 
@@ -212,7 +218,8 @@ impl<'t> UnknownField<'t> {
             )?;
             return Some(question);
         }
-        // If the field is a key, it forms a composite key with the existing one.
+        // If the operations already have a key, the field would form a composite key with it. The
+        // suggested options must then declare the existing key too.
         let objects = objects()?;
         match (objects.keys, self.key_field()) {
             (Keys::Field, Some(key)) if key == &**name => return None,
@@ -236,9 +243,9 @@ impl<'t> UnknownField<'t> {
         Some(question)
     }
 
-    /// Returns whether the field is false for some update and for no read. A flag that would mark
-    /// reads as failed is not considered, because nearly any history becomes valid once its reads
-    /// are dropped.
+    /// Returns whether the field could be a success flag: it is false for some update, but never
+    /// for a read. A flag that would mark reads as failed is not considered, because nearly any
+    /// history becomes valid once its reads are dropped.
     fn may_mark_rejections(&self) -> bool {
         let rejected_operations = || {
             self.ok_operations()
@@ -259,8 +266,8 @@ impl<'t> UnknownField<'t> {
             && entries.all(|entry| entry.value.is_nil_or_absent())
     }
 
-    /// Returns whether the field may hold the responses. For that, the field must appear in at
-    /// least one read, and only in completions that have no other response.
+    /// Returns whether the field may hold the responses. For that, at least one read must have the
+    /// field, and no completion that has the field may have another response.
     fn may_hold_responses(&self) -> bool {
         let cells = &self.transcript.cells;
         let length = |cell| cells.as_seq(cell).map(<[Cell]>::len);
@@ -293,7 +300,7 @@ impl<'t> UnknownField<'t> {
             cell.is_nil_or_absent()
                 || cells.as_name(cell).is_some_and(|word| {
                     words.insert(word);
-                    word.len() > 1 && words.len() <= MAX_SMALL_COUNT
+                    word.len() > 1 && words.len() <= MAX_STATUS_WORDS
                 })
         };
         self.ok_operations()
@@ -328,8 +335,9 @@ impl<'t> UnknownField<'t> {
     }
 
     /// Returns the verdicts that could change if the field is a key, or `None` if the field does
-    /// not look like a key. A field looks like a key if its values vary and repeat, or if they are
-    /// names and the history is short. Names that never repeat are more likely to be request IDs.
+    /// not look like a key. A field looks like a key if its values vary and repeat. Strings that
+    /// never repeat are more likely to be request IDs, so they only get a remark, and only in a
+    /// short history.
     fn impact_as_key(&self) -> Option<Impact> {
         let values = || {
             self.operations()
@@ -348,8 +356,10 @@ impl<'t> UnknownField<'t> {
                 .as_name(self.value_in(invocation))
                 .is_some()
         };
-        let are_few_names =
-            || self.operations().count() <= MAX_SMALL_COUNT && self.operations().all(is_name);
+        let are_few_names = || {
+            self.operations().count() <= MAX_SHORT_HISTORY_OPERATIONS
+                && self.operations().all(is_name)
+        };
         let has_varying_values = !matches!(self.model.checker, Checker::EntireHistory(_))
             && !values().is_sorted_by(|a, b| a == b)
             && self.operations().all(is_same_in_completion);
@@ -357,7 +367,8 @@ impl<'t> UnknownField<'t> {
             return (has_varying_values && are_few_names()).then_some(Impact::Remark);
         }
         // Transactions have their own keys, and increasing numbers are usually sequence numbers. In
-        // both cases, ask about the field only if the history is invalid.
+        // both cases the field is unlikely to be a key, so ask about it only if the history is
+        // invalid.
         let is_unlikely_key =
             matches!(self.model.checker, Checker::Transactions(..)) || self.is_sequence_number();
         Some(if is_unlikely_key {
@@ -392,7 +403,8 @@ impl<'t> UnknownField<'t> {
         self.transcript.field_value_by_name(entry, self.name)
     }
 
-    /// Returns the first and the last entry of each client operation.
+    /// Returns the invocation and the completion of each client operation. If one of the two is
+    /// missing, the other takes its place.
     fn operations(&self) -> impl Iterator<Item = (&Entry, &Entry)> {
         let entries = &self.transcript.entries;
         let pairs = entries.iter().zip(self.counterparts).enumerate();

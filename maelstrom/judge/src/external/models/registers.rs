@@ -1,5 +1,5 @@
-//! Checks registers, and suggests `--initial` if an unspecified initial value would explain a
-//! violation.
+//! Checks registers. If a history is invalid, but would be valid if the register had started with
+//! some value, the result suggests the `--initial` option.
 
 use foldhash::{HashMap, HashSet};
 
@@ -18,7 +18,10 @@ use crate::history::{History, Kind};
 /// Checks the history of one register.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let strict_nil = settings.strict_nil || object.objects.has_explicit_not_found;
-    if settings.verdicts_only && settings.initial.is_nil() && is_linearizable(object, strict_nil) {
+    if settings.verdicts_only
+        && settings.initial.is_nil()
+        && is_certainly_linearizable(object, strict_nil)
+    {
         return Box::new(CheckResult::default());
     }
     let has_both_values = |cas: &Attempt| {
@@ -104,8 +107,8 @@ fn first_unwritten_value(history: &History) -> Option<Value> {
 
 /// Returns `true` if the register is certainly linearizable, and `false` if the full check is
 /// needed. This fast path works directly on the transcript's compact values (cells), without
-/// building a `History`. It decides most registers in a long history.
-fn is_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
+/// building a `History`. Most registers in a long history need no other check.
+fn is_certainly_linearizable(object: &Object<'_>, strict_nil: bool) -> bool {
     let cells = &object.objects.transcript.cells;
     let mut symbols = HashMap::from_iter([(Cell::NIL, NIL)]);
     let mut symbol = |value: Cell| {

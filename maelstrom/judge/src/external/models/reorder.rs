@@ -3,7 +3,8 @@
 //!
 //! Sequential consistency is not a local property: each object can have a valid order while the
 //! whole history has none. The search is depth first, and tries operations in completion order. It
-//! visits each combination of already ordered operations and object states only once.
+//! *places* one operation at a time, that is, appends the operation to the order. It visits each
+//! combination of placed operations and object states only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, Hash};
@@ -17,18 +18,18 @@ use super::objects::Objects;
 use super::operations::{Attempt, truncate_for_display};
 use crate::check::Verdict;
 
-/// The work budget of a search, counted in copied state elements. Exhausting it takes a few seconds
-/// and a few hundred megabytes.
+/// The work budget of a search. A unit of work is considering one operation, or copying one element
+/// of a state. Exhausting it takes a few seconds and a few hundred megabytes.
 const SEARCH_BUDGET: usize = 10_000_000;
 
-/// The additional budget per step. It ensures that a long, conflict-free history can be searched to
-/// the end.
+/// The additional budget for each `Step` in the history. It ensures that a long, conflict-free
+/// history can be searched to the end.
 const SEARCH_BUDGET_PER_STEP: usize = 20;
 
 /// The constraint on the order of operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
-    /// The order of each process: sequential consistency.
+    /// The operations of each process (session) must stay in order, as in sequential consistency.
     Sessions,
     /// No constraint, as in serializability.
     Any,
@@ -62,7 +63,8 @@ pub(super) fn check<M: Sequential>(model: &M, objects: &Objects<'_>, order: Orde
         }));
     }
     let budget = SEARCH_BUDGET + SEARCH_BUDGET_PER_STEP * steps.len();
-    // Each object is searched alone first. That finds most violations, and explains them with fewer operations.
+    // Search each object alone first. That finds most violations, and explains them with fewer
+    // operations than a search of all objects would.
     let (mut remaining_budget, mut undecided_result) = (budget, None);
     for object_steps in steps.chunk_by(|a, b| a.object == b.object) {
         let result = Search::new(model, object_steps, order).run(objects, &mut remaining_budget);
@@ -87,7 +89,7 @@ struct Move {
     state: usize,
 }
 
-/// A step that has been placed, that is, appended to the current order.
+/// A step that has been placed.
 struct PlacedStep {
     step: usize,
     /// The index of its object's state before the step.
@@ -100,18 +102,23 @@ struct Search<'a, M: Sequential> {
     model: &'a M,
     steps: &'a [Step<'a, M::Op>],
     order: Order,
-    /// For each step, the steps that must directly follow it. An indeterminate step has no successors.
+    /// For each step, the next steps of the same session, which can be placed only after it. An
+    /// indeterminate step (one without a response) has no successors, because it may take effect at
+    /// any later time.
     successors: Vec<Vec<usize>>,
-    /// The unplaced steps that have no unplaced predecessor, ordered by completion time.
+    /// The unplaced steps that have no unplaced predecessor, as pairs of completion time and step
+    /// index.
     ready_steps: BTreeSet<(usize, usize)>,
-    /// The number of acknowledged steps that are not placed yet.
+    /// The number of steps that got a response and are not placed yet. The search succeeds when
+    /// this reaches 0, because indeterminate steps need not be placed.
     unplaced_count: usize,
+    /// The placed steps, in order.
     path: Vec<PlacedStep>,
     /// Every state seen so far. `state_indices` maps each state back to its index.
     states: Vec<M::State>,
     state_indices: BTreeMap<M::State, usize>,
-    /// The index of each object's current state. An absent object is in the initial state, which
-    /// has index 0.
+    /// The index of each object's current state. An object without an entry is in the initial
+    /// state, which has index 0.
     current_states: BTreeMap<usize, usize>,
     /// A hash of the placed steps and the current states. At 128 bits, collisions can be ignored.
     fingerprint: u128,
@@ -119,7 +126,7 @@ struct Search<'a, M: Sequential> {
 }
 
 /// A point at which no further step could be placed. The search reports the dead end with the
-/// fewest unplaced acknowledged steps.
+/// lowest `unplaced_count`.
 struct DeadEnd {
     unplaced_count: usize,
     /// The steps that were ready, each with the index of its object's state.
@@ -200,7 +207,8 @@ impl<'a, M: Sequential> Search<'a, M> {
         state_index.copied().unwrap_or(0)
     }
 
-    /// Returns the moves that can come next, with the most likely move last.
+    /// Returns the moves that can come next. The most likely move, whose step completed first,
+    /// comes last.
     fn possible_moves(&mut self, budget: &mut usize) -> Vec<Move> {
         // A read that matches the current state has no effect, and placing it can only unblock
         // other steps. Place such a read immediately, without trying alternatives.

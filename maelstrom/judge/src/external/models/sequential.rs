@@ -1,4 +1,5 @@
-//! Sequential specifications of simple objects.
+//! Sequential specifications of a lock, a string store, a register and a set. Each `step` method
+//! returns the possible states after an operation, and no state if the operation is illegal.
 
 use std::collections::BTreeSet;
 
@@ -129,7 +130,8 @@ impl Sequential for StringStore {
 /// A register with compare-and-set.
 pub(super) struct Register {
     pub initial: Value,
-    /// Whether a read of `nil` means that the register was empty.
+    /// Whether a read of `nil` means that the register was empty. Otherwise such a read matches
+    /// every state.
     pub strict_nil: bool,
 }
 

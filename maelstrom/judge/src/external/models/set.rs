@@ -16,8 +16,8 @@ use super::operations::Attempt;
 use crate::check::{Analysis, set_full};
 use crate::edn::Value;
 
-/// Checks a history of `add` and `read`. `eventual` consistency requires only that no element is
-/// lost in the end.
+/// Checks a history of `add` and `read`. `eventual` consistency requires only that reads return
+/// added elements, and that no element is lost in the end.
 pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysis + Send> {
     let attempts = object.attempts();
     if !settings.is_eventual {
@@ -34,7 +34,8 @@ pub(super) fn check(object: &Object<'_>, settings: &Settings) -> Box<dyn Analysi
     Box::new(set_full::check(&history, "add"))
 }
 
-/// Finds a read that returned an element before any client had begun to add that element.
+/// Finds a read that returned an element before any client had begun to add that element. An
+/// `Attempt` is an operation that took effect, or may have.
 fn find_unexpected_element(attempts: &[Attempt]) -> Option<CheckResult> {
     let mut first_add_index: BTreeMap<&Value, usize> = BTreeMap::new();
     for add in attempts.iter().filter(|attempt| attempt.f == "add") {
@@ -135,13 +136,15 @@ pub(super) fn elements(value: &Value) -> Option<Vec<&Value>> {
 struct LayeredOperation<'h> {
     layer: usize,
     attempt: &'h Attempt,
-    /// Whether the element had already been added. A repeated addition need not precede the higher
-    /// layers.
+    /// Whether this is a further addition of an element that was already added. Only the first
+    /// addition of an element must precede the higher layers.
     is_repeated: bool,
 }
 
-/// Assigns operations to layers. Reads with the same elements share an even layer, and each addition
-/// goes on the odd layer just below the first read that returns its element.
+/// Assigns operations to layers. Reads with the same elements share an even layer, and each
+/// addition goes on the odd layer just below the first read that returns its element, or on the top
+/// layer if no read does. `reads` must be sorted by size, and `adds` lists the additions of each
+/// element.
 fn assign_layers<'h>(
     reads: &[Read<'h>],
     adds: &[Vec<&'h Attempt>],
@@ -203,7 +206,7 @@ fn incomparable_reads_result(first: &Read<'_>, second: &Read<'_>, missing: &Valu
 }
 
 /// Checks that no operation ended before an operation of a lower layer began, and returns a
-/// linearization.
+/// linearization if that holds.
 fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
     let start_of = |operation: &LayeredOperation<'_>| operation.attempt.invoked;
     let mut latest_started: Option<&LayeredOperation<'_>> = None;
@@ -237,7 +240,8 @@ fn check_real_time_order(layers: Vec<LayeredOperation<'_>>) -> CheckResult {
     }
 }
 
-/// Explains a violation: `lower` must come first, but began after `upper` had ended.
+/// Explains a violation: `lower` is on a lower layer and so must come first, but began after
+/// `upper` had ended.
 fn real_time_violation(lower: &LayeredOperation<'_>, upper: &LayeredOperation<'_>) -> CheckResult {
     let is_read = |operation: &LayeredOperation<'_>| operation.attempt.f == "read";
     let (anomaly, summary) = match (is_read(lower), is_read(upper)) {

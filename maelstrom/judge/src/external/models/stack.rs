@@ -1,10 +1,11 @@
 //! Finds violations in a stack onto which each element is pushed only once.
 //!
-//! An element does not constrain the others if it can be ordered as the first push and the last
-//! pop, or if its pop can directly follow its push. Such elements are discarded one by one.
-//! Wherever the stack may have been empty, the history splits into two independent parts. The
-//! history is linearizable if and only if no element remains in the end. This follows Lee and
-//! Mathur, "Efficient Decrease-and-Conquer Linearizability Monitoring", 2025.
+//! In a valid stack, the lifetimes of the elements (from push to pop) are nested like parentheses.
+//! An element does not constrain the others if its push can be the first and its pop the last, or
+//! if its pop can directly follow its push. Such elements are discarded one by one. Wherever the
+//! stack may have been empty, the history splits into two independent parts. The history is
+//! linearizable if and only if no element remains in the end. This follows Lee and Mathur,
+//! "Efficient Decrease-and-Conquer Linearizability Monitoring", 2025.
 
 use super::check_result::CheckResult;
 use super::elements::{Element, split_where_empty, violation_with_proof};
@@ -14,7 +15,8 @@ use crate::check::object::minimize;
 const MAX_ELEMENTS_TO_MINIMIZE: usize = 500;
 
 /// Returns the deadline for popping `element`. The deadline is the earliest time by which some
-/// element below it has certainly been popped.
+/// element below it has certainly been popped. Times are history indices, and `usize::MAX` means no
+/// deadline.
 pub(super) fn pop_deadline(element: &Element<'_>, all_elements: &[Element<'_>]) -> usize {
     let is_below = |other: &&Element<'_>| {
         other.present_from() < element.addition.invoked

@@ -15,10 +15,11 @@ use crate::external::reader::{
 };
 use crate::history::{History, Kind, Operation};
 
-/// A function that classifies a response.
+/// A function that returns the outcome that a response (an answer) indicates, or `None` if the
+/// response is not recognized.
 type ClassifyAnswer<'a> = &'a mut dyn FnMut(&Value) -> Option<AnswerKind>;
 
-/// The field that holds the key of an operation.
+/// A key that an operation has in a separate field, outside its steps.
 #[derive(Clone, Copy)]
 struct KeyField<'a> {
     value: &'a Value,
@@ -46,8 +47,9 @@ impl<'a> KeyField<'a> {
     }
 }
 
-/// Converts a history to canonical form and checks it. `write_name` is the name of the write step,
-/// and `transcript` classifies the responses.
+/// Converts a history to canonical form and checks it. `write_name` is the name of the write step:
+/// `w` or `append`. `transcript` is the parsed file, and supplies the meanings of field names and
+/// responses.
 pub(super) fn check(
     history: &History,
     write_name: &str,
@@ -100,7 +102,8 @@ pub(super) fn check(
     checker(&canonical_history)
 }
 
-/// Returns the options that define nonstandard step names and the status words in responses.
+/// Returns the command-line options that reproduce the meanings inferred for nonstandard step names
+/// and for the status words in responses.
 pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliOption> {
     let history = transcript.to_history_with_responses();
     let (mut names, mut status_options) = (BTreeSet::new(), Vec::new());
@@ -143,7 +146,7 @@ pub(super) fn cli_options(transcript: &Transcript, write_name: &str) -> Vec<CliO
 }
 
 /// Returns the outcome of a completed transaction, and its steps with the results of the reads
-/// filled in.
+/// filled in. Returns `None` if the operation cannot be interpreted as a transaction.
 fn canonical_transaction(
     invocation: &Operation,
     completion: &Operation,
@@ -202,7 +205,8 @@ fn canonical_transaction(
                 .collect()
         }
         (None, Some(results)) if results.len() == invocation_steps.len() => results.to_vec(),
-        // If the response is only a status, the values that were read are unknown.
+        // If the response is only a status, the values that were read are unknown, so drop the
+        // reads.
         (None, _) => {
             let has_reads = invocation_steps.iter().any(is_read);
             let is_recognized = completion.value.is_nil()
@@ -279,7 +283,8 @@ fn extract_steps(
     let name = Value::keyword(name?);
     let step = match (key, value.as_seq()) {
         (Some(key), _) => [name, key.value.clone(), value.clone()],
-        // A nested list is an unrecognized step, not a key.
+        // If the first element is a list of three elements, it is an unrecognized step rather than
+        // a key.
         (None, Some([key, ..])) if key.as_seq().is_some_and(|step| step.len() == 3) => return None,
         (None, Some([key, value])) => [name, key.clone(), value.clone()],
         (None, Some([key])) => [name, key.clone(), Value::Nil],
@@ -309,6 +314,7 @@ fn canonical_step(step: &Value, write_name: &str) -> Option<Value> {
     ]))
 }
 
+/// Returns the canonical name (`r` or `write_name`) for a step name such as `get` or `put`.
 pub(super) fn step_name<'a>(name: &str, write_name: &'a str) -> Option<&'a str> {
     match name.trim().trim_start_matches(':').to_lowercase().as_str() {
         "r" | "read" | "get" => Some("r"),

@@ -1,8 +1,9 @@
 //! Checks transactions over lists and registers against consistency models.
 //!
-//! The search for a commit order decides the verdict. Elle's method, which looks for dependency
-//! cycles, is used to name the anomaly where possible. It also finds anomalies in histories that
-//! are too hard for the search.
+//! The verdict comes from a search for a commit order that explains every read (module `exact`). A
+//! `Level` is a consistency model in the form that this search uses. Elle's method, which looks for
+//! dependency cycles, is used to name the anomaly where possible. It also finds anomalies in
+//! histories that are too hard for the search.
 
 use super::Options;
 use super::check_result::{CheckResult, WithRemarks};
@@ -16,12 +17,13 @@ use crate::history::{History, Kind};
 /// executes one transaction at a time.
 const DEFAULT_CONSISTENCY_MODEL: &str = "strict-serializable";
 
-/// The number of search steps per history entry before Elle's method runs. A valid history from a
-/// real database needs fewer steps, so Elle's method is skipped for it.
+/// The budget of the first part of the search, in steps per history entry. A step is a unit of
+/// work, such as visiting one read. Elle's method runs only if this part finds no valid order. A
+/// valid history from a real database needs fewer steps, and so skips Elle's method.
 const INITIAL_STEPS_PER_ENTRY: usize = 200;
 
-/// The number of additional steps before the search gives up. They take about a second, and at most
-/// 200 MB.
+/// The number of additional steps after Elle's method, before the search gives up. They take about
+/// a second, and at most 200 MB.
 const EXTRA_STEPS: usize = 100_000_000;
 
 /// The remark for a search that was stopped before it found either an anomaly or a valid order.
@@ -96,15 +98,17 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// Checks one consistency model. Returns `Err` if Elle's method finds anomalies.
+    /// Checks one consistency model. Returns Elle's analysis as `Err` if Elle's method finds
+    /// anomalies.
     fn decide(
         &mut self,
         level: Level,
         on_search: Option<&dyn Fn()>,
     ) -> Result<Decision, Box<TxnAnalysis>> {
         let initial_step_budget = INITIAL_STEPS_PER_ENTRY * self.history.len();
-        // A stronger model can be cheaper to check, and implies the requested one. Try it only for
-        // registers. Lists reveal the order of their writes, so their search is already fast.
+        // A stronger model can be cheaper to check, and implies the requested one. Try that only
+        // for registers: the reads of a list reveal the order of its writes, so the search is
+        // already fast for lists.
         let cheaper_stronger_level = level
             .cheaper_stronger_level()
             .filter(|_| self.data_type == DataType::Register);
@@ -141,6 +145,8 @@ impl Checker<'_> {
             .is_ok_and(|mut search| matches!(search.run(step_budget), Decision::Holds))
     }
 
+    /// Runs Elle's method unless it has already run, and returns its analysis as `Err` if it proves
+    /// an anomaly.
     fn require_no_anomaly(&mut self) -> Result<(), Box<TxnAnalysis>> {
         let elle_analysis = self.elle_analysis.take().unwrap_or_else(|| {
             let levels = self.levels.iter();

@@ -1,9 +1,11 @@
-//! Checks objects against consistency models that are weaker than linearizability.
+//! Checks objects, such as registers or queues, against consistency models that are weaker than
+//! linearizability.
 //!
 //! Sequential consistency and serializability are defined for every object, and module
-//! [`reorder`](super::reorder) searches for a valid order. The other models are defined in terms of
-//! reads and writes. They apply directly only to registers, whose operations are checked as
-//! single-step transactions. For other objects, such a model holds if a stronger model holds.
+//! [`reorder`](super::reorder) searches for a valid order. The other consistency models are defined
+//! in terms of reads and writes. They apply directly only to registers, whose operations are
+//! checked as small transactions. For other objects, such a consistency model is reported to hold
+//! if a stronger one holds, and is undecided otherwise.
 
 use std::cell::OnceCell;
 
@@ -20,7 +22,7 @@ use crate::edn::Value;
 use crate::external::exact::Level;
 use crate::history::{History, Kind, Operation};
 
-/// The collection anomalies that remain however the operations are ordered.
+/// The anomalies of queues, stacks and sets that no reordering of the operations can remove.
 const ORDER_INDEPENDENT_ANOMALIES: [&str; 3] = [
     "unexpected-element",
     "duplicate-element",
@@ -29,9 +31,12 @@ const ORDER_INDEPENDENT_ANOMALIES: [&str; 3] = [
 
 /// The state of a check in which all requested consistency models are weaker than linearizability.
 pub(super) struct WeakerModelCheck<'a> {
+    /// The data model, such as `register` or `queue`.
     pub model: &'a NamedModel,
     pub objects: &'a Objects<'a>,
+    /// Checks one object for linearizability or eventual consistency.
     pub checker: ObjectChecker,
+    /// Searches all objects together for an order that need not respect real time.
     pub search: MultiObjectChecker,
     pub options: &'a Options<'a>,
     pub lacks_invocations: bool,
@@ -51,15 +56,16 @@ impl WeakerModelCheck<'_> {
     }
 
     /// Checks one consistency model. Returns `None` if the objects are linearizable, which implies
-    /// that the model holds.
+    /// that the consistency model holds.
     fn check_consistency_model(&self, name: &str) -> Option<Box<dyn Analysis>> {
         if is_eventual(self.model, name) {
             let settings = Settings {
                 is_eventual: true,
                 ..Settings::new(self.options)
             };
-            // Report keys early only if a single model was requested. After a timeout, a key that was
-            // reported as valid must be valid under every requested model.
+            // `on_key` reports each key's verdict early, and the caller relies on these reports
+            // after a timeout. They would not cover other consistency models, so make them only if
+            // this is the only one requested.
             let on_key = self
                 .options
                 .on_key
@@ -100,6 +106,7 @@ impl WeakerModelCheck<'_> {
             return self.undecided_result(name, "this model has no checker for it");
         };
         let mut reason = "it is defined only for registers and transactions".to_owned();
+        // Only registers have a compare-and-set function.
         if self
             .objects
             .functions
@@ -166,7 +173,8 @@ impl WeakerModelCheck<'_> {
     }
 }
 
-/// Returns the operations on registers as transactions of one step each, or two for a compare-and-set.
+/// Returns the operations on registers as transactions of one micro-operation each, or two for a
+/// compare-and-set.
 fn as_transactions(objects: &Objects<'_>, options: &Options<'_>) -> Result<History, &'static str> {
     let transcript = &objects.transcript;
     let is_nil_a_value = options.strict_nil || objects.has_explicit_not_found;

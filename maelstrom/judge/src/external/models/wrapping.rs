@@ -1,7 +1,8 @@
 //! Unwraps arguments such as `{"key": "x", "value": 5}`, `{"x": 5}`, or the argument list `[5]`.
 //!
-//! A register may also hold maps and lists as values. The reads settle the ambiguity: if reads are
-//! invoked with a map or an empty list, then all arguments are wrapped that way.
+//! Such an argument is ambiguous, because a register may also hold a map or a list as its value.
+//! The reads settle the ambiguity, because a read has no value to pass. If reads are invoked with a
+//! map or an empty list, then all arguments are wrapped that way.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -26,11 +27,11 @@ const ARGUMENT_FIELDS: [Field; 5] = [
 /// How the arguments of all operations are wrapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Wrapping {
-    /// `[5]`, `[1 2]` and `[]`.
+    /// A list of arguments, such as `[5]`, `[1 2]` or `[]`.
     List,
-    /// `{"value": 5}`, perhaps with a key.
+    /// A map with named fields, such as `{"value": 5}` or `{"key": "x", "value": 5}`.
     Fields,
-    /// `{"x": 5}`.
+    /// A map from the key to the value, such as `{"x": 5}`.
     SingleEntryMap,
 }
 
@@ -74,7 +75,8 @@ pub(super) fn unwrap_arguments(
         let argument = transcript.entries[invocation as usize].value;
         for position in [invocation, completion] {
             let cell = transcript.entries[position as usize].value;
-            // A response is wrapped the same way if it echoes the key or the whole argument.
+            // Also unwrap the response if it echoes the argument. If the wrapper holds the key, the
+            // response to a read is wrapped too.
             let is_wrapped =
                 transcript.cells.are_equal(cell, argument) || (has_keys && role == Role::Query);
             if is_wrapped {
@@ -123,7 +125,8 @@ fn find_possible_key_field<'t>(
     })
 }
 
-/// Returns the wrapping that all arguments share, and whether it contains keys.
+/// Returns the wrapping that all arguments share, and whether it contains keys. Returns `None` if
+/// the arguments are not wrapped.
 fn detect_wrapping(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
@@ -133,7 +136,7 @@ fn detect_wrapping(
     let cells = &transcript.cells;
     let pairs = || paired_operations.pairs(transcript);
     let is_query = |pair: &OperationPair<'_>| matches!(pair.role, Role::Query | Role::Lock);
-    let is_invoked_query =
+    let is_query_with_argument =
         |pair: &OperationPair<'_>| is_query(pair) && !pair.invocation.has_single_value;
     let is_empty = |cell| cells.as_seq(cell).is_some_and(<[Cell]>::is_empty);
     if pairs().all(|pair| {
@@ -141,14 +144,14 @@ fn detect_wrapping(
             && is_query(&pair) == is_empty(pair.invocation.value)
     }) {
         return pairs()
-            .any(|pair| is_invoked_query(&pair))
+            .any(|pair| is_query_with_argument(&pair))
             .then_some((Wrapping::List, false));
     }
     // If one entry holds both the invocation and the completion of a read, the entry's value is the
-    // result and not an argument. A result may be nil or unwrapped, so skip it.
+    // result and not an argument. Skip such reads, because a result need not be wrapped.
     let arguments = || {
         pairs()
-            .filter(|pair| is_invoked_query(pair) || !is_query(pair))
+            .filter(|pair| is_query_with_argument(pair) || !is_query(pair))
             .map(|pair| pair.invocation.value)
     };
     if !arguments().all(|argument| as_map_value(argument, cells).is_some()) {
@@ -168,8 +171,8 @@ fn detect_wrapping(
             .unwrap_value(map, false, transcript)
             .is_some_and(|content| !content.is_nil())
     });
-    let has_invoked_query = pairs().any(|pair| is_invoked_query(&pair));
-    let wrapping_and_keys = if has_keys || (has_fields && has_invoked_query) {
+    let has_query_with_argument = pairs().any(|pair| is_query_with_argument(&pair));
+    let wrapping_and_keys = if has_keys || (has_fields && has_query_with_argument) {
         (Wrapping::Fields, has_keys)
     } else if !has_fields
         && maps().all(|map| {
@@ -184,11 +187,11 @@ fn detect_wrapping(
     };
     let first = maps().next()?;
     if wrapping_and_keys.1 && options.keys == Some(Keys::None) {
-        return has_invoked_query
+        return has_query_with_argument
             .then_some((wrapping_and_keys.0, false))
             .filter(|_| has_fields);
     }
-    if !has_invoked_query {
+    if !has_query_with_argument {
         notes.push(format!(
             "values such as {first} were read as keys with values; if there is one object, use --keys none"
         ));

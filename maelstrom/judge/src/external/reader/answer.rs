@@ -1,10 +1,12 @@
-//! Classifies a server's response by the outcome that it indicates.
+//! Classifies a server's response by the outcome that it indicates. The code and the command line
+//! call a response an *answer*.
 //!
-//! Some responses are self-explanatory, such as `"OK"`, `"busy"` or `{"acquired": false}`. Other
-//! responses are interpreted by module [`answers`](super::infer::answers).
+//! Some responses are self-explanatory, such as `"OK"`, `"busy"` or `{"acquired": false}`. This
+//! module handles those. Any other response must be compared with the rest of the file, which is
+//! the job of module [`answers`](super::infer::answers).
 
 use super::Transcript;
-use super::choice::{CliOption, format_answer_option};
+use super::cli_option::{CliOption, format_answer_option};
 use super::field::{Field, split_words};
 use super::infer::names::classify_field_name;
 use crate::edn::{Value, look_up};
@@ -18,7 +20,7 @@ pub(crate) enum AnswerKind {
     Data,
     /// The operation took effect.
     Success,
-    /// There is no value.
+    /// The operation found no value, for example because a key is missing or a queue is empty.
     Empty,
     /// The operation definitely did not take effect.
     Failure,
@@ -61,9 +63,10 @@ const KNOWN_RESPONSES: [(AnswerKind, &str); 4] = [
     ),
 ];
 
-/// Words that determine the outcome only if they make up the entire response. Inside a longer text,
-/// such a word merely suggests that the text is a status message: `no conflict` and
-/// `already committed`, for example, are not rejections.
+/// Words that are typical of status messages. Like `KNOWN_RESPONSES`, such a word determines the
+/// outcome if it is the whole response. These words are also searched for inside longer texts.
+/// There they suggest that the text is a status message, but determine no outcome: `no conflict`
+/// and `already committed`, for example, are not rejections.
 const OUTCOME_WORDS: [(AnswerKind, &str); 4] = [
     (AnswerKind::Indeterminate, INDETERMINATE_WORDS),
     (
@@ -96,18 +99,20 @@ const HTTP_STATUS_CODES: [(AnswerKind, &[i64]); 4] = [
 /// Evidence about an operation's outcome, taken from one field of an entry or of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OutcomeSignal {
+    /// The recognized value of a status, type or answer field.
     Status(AnswerKind),
-    /// A flag, or a known error.
+    /// The recognized value of a flag or of an error field.
     Other(AnswerKind),
+    /// An error field with an unrecognized value.
     UnknownError,
     /// A success flag or a status that contains an unknown word.
     UnknownFlag,
 }
 
 impl OutcomeSignal {
-    /// Returns the first unrecognized word on which the outcome depends. The word is either the
-    /// value of a flag, or an error that looks like a rejection although no status confirms the
-    /// rejection.
+    /// Returns the first unrecognized word that the user must define, because the outcome depends
+    /// on it. The word is either the value of a flag, or an error that looks like a rejection
+    /// although no status confirms the rejection.
     pub fn unknown_word(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
@@ -128,8 +133,9 @@ impl OutcomeSignal {
         signals.into_iter().find(is_unknown).map(|(_, value)| value)
     }
 
-    /// Returns the first unrecognized error that leaves its operation indeterminate. Errors that
-    /// mention a timeout or a similar word are skipped, because they are indefinite in any case.
+    /// Returns the first error that makes its operation indeterminate only because the error is
+    /// unrecognized. This excludes errors that mention a timeout or a similar word, which really
+    /// are indefinite.
     pub fn unknown_error(
         signals: impl Iterator<Item = (OutcomeSignal, Value)> + Clone,
     ) -> Option<Value> {
@@ -146,7 +152,8 @@ impl OutcomeSignal {
             })
     }
 
-    /// Combines the signals of several fields into one outcome.
+    /// Combines the signals of several fields into one outcome. Returns `None` if there are no
+    /// signals.
     pub fn combine(signals: impl Iterator<Item = OutcomeSignal>) -> Option<AnswerKind> {
         let (mut highest_priority_kind, mut is_rejected, mut has_error) = (None, false, false);
         for signal in signals {
@@ -168,13 +175,14 @@ impl OutcomeSignal {
 }
 
 impl Transcript {
-    /// Classifies a response without regard to its operation. Returns `None` for other data, such
-    /// as a version number.
+    /// Classifies a response without regard to its operation. Returns `None` if the response is not
+    /// recognized, as is the case for a version number.
     pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
         self.answer_kind_in("", answer)
     }
 
-    /// Classifies a response within `scope`, which is the name of an operation or a field.
+    /// Like `answer_kind`, but also applies the meanings that the user declared only for `scope`.
+    /// `scope` is the name of an operation or a field.
     pub(crate) fn answer_kind_in(&self, scope: &str, answer: &Value) -> Option<AnswerKind> {
         self.dialect
             .declared_answer_kind(scope, answer)
@@ -194,7 +202,8 @@ impl Transcript {
             })
     }
 
-    /// Returns the outcome that `value` indicates in a field with this name and meaning.
+    /// Returns the outcome that `value` indicates, or `None` if it indicates none. The value comes
+    /// from the field `name`, whose meaning is `field`.
     pub(super) fn signal(&self, name: &str, field: Field, value: &Value) -> Option<OutcomeSignal> {
         let answer_kind = || self.answer_kind_in(name, value);
         let as_flag = || match value.as_int() {
@@ -261,8 +270,8 @@ impl Transcript {
         cli_options
     }
 
-    /// Returns the command-line options that reproduce the meaning inferred for a field's value.
-    /// The value may be a status code.
+    /// Like `inferred_options_for_response`, but for the value of the field `name`, whose meaning
+    /// is `field`. This also covers numeric status codes.
     pub(super) fn inferred_options_for_field(
         &self,
         name: &str,
@@ -284,8 +293,9 @@ impl Transcript {
         }
     }
 
-    /// Returns the command-line option that reproduces the meaning inferred for a nested field, or
-    /// `None` if the dialect already defines the field.
+    /// Returns the `--field` option that reproduces the meaning inferred for a field name inside a
+    /// response. Returns `None` if no inference was needed, for example because the user declared
+    /// the field.
     pub(crate) fn inferred_option_for_name(&self, name: &str) -> Option<CliOption> {
         let (field, rank) = classify_field_name(name);
         CliOption::for_field(name, field, rank)
@@ -300,7 +310,8 @@ impl Transcript {
     }
 }
 
-/// Returns the status in a list that also contains a value or an explanation.
+/// Returns the status element of a list response, such as `true` in `[5 true]` or `:timeout` in
+/// `[:timeout "no leader"]`.
 fn status_part(parts: &[Value]) -> Option<&Value> {
     match parts {
         [flag @ Value::Bool(_), _] | [_, flag @ Value::Bool(_)] => Some(flag),
@@ -309,7 +320,7 @@ fn status_part(parts: &[Value]) -> Option<&Value> {
     }
 }
 
-/// Returns whether a text is a word rather than an identifier or a date.
+/// Returns whether a text is a word rather than an identifier or a date. A word has no digits.
 pub(super) fn is_word(text: &str) -> bool {
     !text.is_empty() && !text.contains(|c: char| c.is_ascii_digit())
 }

@@ -1,12 +1,12 @@
 //! Defines a history file's *dialect*: the meanings of its field names, entry types, operation
-//! names and responses.
+//! names and responses. The code and the command line call a response an *answer*.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow, ensure};
 
 use super::answer::AnswerKind;
-use super::choice::{CliOption, format_option_value, option};
+use super::cli_option::{CliOption, format_option_value, option};
 use super::field::{Field, Rank};
 use crate::edn::Value;
 use crate::history::Kind;
@@ -75,11 +75,14 @@ pub struct Dialect {
     types: BTreeMap<String, Kind>,
     operations: BTreeMap<String, String>,
     answers: Vec<AnswerMeaning>,
-    /// Operation names, each paired with the meaning of its answer field: a status or a result.
+    /// The meaning of the answer field (the field that holds the response) for individual
+    /// operations. It is `Field::Status` if the field only gives the outcome, and `Field::Answer`
+    /// if it holds a result.
     answer_fields: Vec<(String, Field)>,
     order: Option<Order>,
     is_order_declared: bool,
-    /// The options that select this dialect, in the order in which they were set or inferred.
+    /// The command-line options that reproduce this dialect, in the order in which they were set or
+    /// inferred.
     cli_options: Vec<CliOption>,
 }
 
@@ -104,7 +107,9 @@ impl Order {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FieldMeaning {
     pub field: Field,
+    /// The confidence in the meaning. Of two fields with the same meaning, the higher rank wins.
     pub rank: Rank,
+    /// Whether the field holds only arguments, never responses.
     pub is_argument: bool,
     /// The order in which this field was defined. Of two fields with the same meaning and rank, the
     /// earlier one wins.
@@ -124,9 +129,11 @@ impl Dialect {
     /// `key`, `from`, `to`, `status`, `success`, `failure`, `indeterminate`, `found`, `condition`,
     /// `error`, `index`, `time`, `start`, `end`, `duration`, or `ignore` for none.
     ///
-    /// Several fields can form a composite key. `status` and `answer` can be prefixed with an
-    /// operation, as in `read:status`, to set the meaning of the answer field for that operation
-    /// only.
+    /// If several fields have the meaning `key`, they form a composite key.
+    ///
+    /// The field that holds the responses may hold a status for some operations and a result for
+    /// others. To set its meaning for one operation, prefix `status` or `answer` with that
+    /// operation, as in `read:status`.
     ///
     /// # Errors
     ///
@@ -156,8 +163,9 @@ impl Dialect {
     /// Sets the meaning of a response: `ok` (took effect), `fail` (definitely did not take effect),
     /// `info` (indeterminate), `empty` (a read found nothing), or `value` (an ordinary value).
     ///
-    /// Strings are given without quotes, and a trailing `*` matches any suffix. A prefix limits the
-    /// meaning to one operation or status field, as in `cas:fail`.
+    /// In `answer`, a string is given without quotes, and a trailing `*` matches any suffix. To
+    /// limit `meaning` to one operation or status field, prefix it with that name, as in
+    /// `cas:fail`.
     ///
     /// # Errors
     ///
@@ -195,8 +203,9 @@ impl Dialect {
         Ok(())
     }
 
-    /// Maps the operation or transaction step `name` to the model's operation `meaning`, such as
-    /// `add` or `r`. Operations that are mapped to `ignore` are dropped.
+    /// Maps `name`, the file's name for an operation or a micro-operation of a transaction, to the
+    /// model's name `meaning`, such as `add` or `r`. Operations that are mapped to `ignore` are
+    /// dropped.
     ///
     /// # Errors
     ///
@@ -242,7 +251,7 @@ impl Dialect {
             return;
         }
         let is_argument = field == Field::Value && rank == Rank::Argument;
-        // A second key field is not part of the key unless the user declares it.
+        // If the user declared a key field, infer no other key fields.
         let is_second_key = field == Field::Key
             && self
                 .fields
@@ -278,8 +287,8 @@ impl Dialect {
         }
     }
 
-    /// Treats the answer field as a status for one operation, unless the user specified the field's
-    /// meaning.
+    /// Treats the answer field, which is called `name`, as a status for `operation`. Does nothing
+    /// if the user already set the field's meaning for that operation.
     pub(super) fn infer_status_in_answer(&mut self, operation: &str, name: &str) {
         if self.answer_field_meaning(operation).is_none() {
             self.answer_fields
@@ -292,7 +301,7 @@ impl Dialect {
         }
     }
 
-    /// Sets the inferred meaning of a type word, unless it already has a meaning.
+    /// Sets the inferred meaning of a value of the `type` field, unless it already has a meaning.
     pub(super) fn infer_type(&mut self, word: &Value, kind: Kind) {
         if self.entry_kind(word).is_none() {
             let word = format_option_value(word);
@@ -318,10 +327,12 @@ impl Dialect {
         cli_options
     }
 
+    /// Returns the meaning of the field `name`, with details such as its rank.
     pub(super) fn field_meaning(&self, name: &str) -> Option<FieldMeaning> {
         self.fields.get(name).copied()
     }
 
+    /// Returns the meaning of the field `name`, without the details.
     pub(crate) fn field(&self, name: &str) -> Option<Field> {
         Some(self.field_meaning(name)?.field)
     }
@@ -349,7 +360,7 @@ impl Dialect {
         self.is_order_declared
     }
 
-    /// Returns whether any type word denotes an invocation.
+    /// Returns whether any value of the `type` field denotes an invocation.
     pub(super) fn has_invocations(&self) -> bool {
         self.types.values().any(|kind| *kind == Kind::Invoke)
     }
@@ -366,6 +377,7 @@ impl Dialect {
         matching_entry.map(|(_, field)| *field)
     }
 
+    /// Returns the entry type that a value of the `type` field denotes.
     pub(super) fn entry_kind(&self, word: &Value) -> Option<Kind> {
         let answer = || {
             word.as_name()
@@ -378,8 +390,8 @@ impl Dialect {
             .or_else(answer)
     }
 
-    /// Returns the model's name for an operation or a transaction step, or `name` itself if there
-    /// is no mapping. The lookup ignores case.
+    /// Returns the model's name for an operation or a micro-operation, or `name` itself if there is
+    /// no mapping. The lookup ignores case.
     pub(crate) fn map_operation<'a>(&'a self, name: &'a str) -> &'a str {
         let mut operations = self.operations.iter();
         let case_insensitive_match = || {
@@ -399,6 +411,7 @@ impl Dialect {
         !self.operations.is_empty()
     }
 
+    /// Returns the meaning that the user set for a response in all scopes.
     pub(crate) fn answer_kind(&self, answer: &Value) -> Option<AnswerKind> {
         self.declared_answer_kind("", answer)
     }

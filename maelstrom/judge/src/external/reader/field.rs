@@ -1,4 +1,5 @@
-//! The meanings that the fields of an entry can have.
+//! The meanings that the fields of a history entry can have. An entry is one EDN map or JSON object
+//! in a history file.
 
 use super::Dialect;
 use crate::edn::{Cells, look_up, normalize_name};
@@ -10,13 +11,15 @@ pub(crate) enum Field {
     Kind,
     Process,
     Function,
-    /// The argument of an invocation, and the result of a completion.
+    /// The argument in an invocation, or the result in a completion.
     Value,
-    /// The response, in a separate field from the argument.
+    /// The response, if the file does not put it in the `Value` field.
     Answer,
-    /// The key of the object.
+    /// The key that identifies the object, such as a register or a queue, on which the operation
+    /// acts.
     Key,
-    /// A field such as `name` or `topic`, which probably identifies the object.
+    /// A field such as `name` or `topic`, which probably identifies the object. It is used as the
+    /// key only if the file has no other key, or if the user declares it.
     Label,
     Time,
     /// `Start`, `End` and `Duration` give the timing of an entry that holds both an invocation and
@@ -32,8 +35,8 @@ pub(crate) enum Field {
     Failure,
     Indeterminate,
     Found,
-    /// A success flag that applies only to locks and compare-and-set. Other operations may also
-    /// have this field, but always set to false.
+    /// A success flag that applies only to locks and compare-and-set. Some tools also write this
+    /// field for other operations, where it is always false and means nothing.
     Condition,
     /// The error, if any.
     Error,
@@ -43,9 +46,9 @@ pub(crate) enum Field {
     Index,
     /// An EDN copy of the entry, which Eddy includes in its JSON output.
     Edn,
-    /// A field that does not affect the verdict. It is kept under its name.
+    /// A field that is known not to affect the verdict. The entry keeps the field's name and value.
     Ignored,
-    /// An unknown field. It is kept under its name.
+    /// A field whose meaning is unknown. The entry keeps the field's name and value.
     Other,
 }
 
@@ -58,8 +61,9 @@ pub(super) const FIELD_COUNT: usize = Field::Other as usize + 1;
 pub(crate) enum Rank {
     /// The name often means something else.
     Fallback,
-    /// The name is used only for arguments, never for responses.
+    /// The name, such as `args`, is used only for arguments, never for responses.
     Argument,
+    /// The name is a common alternative to Jepsen's.
     Common,
     /// The name is the one that Jepsen uses.
     Jepsen,
@@ -72,12 +76,12 @@ pub(crate) enum Rank {
 pub(super) struct ResolvedField {
     pub field: Field,
     pub rank: Rank,
-    /// The order in which the dialect defined this field. Of two fields with the same meaning and
-    /// rank, the earlier one wins.
+    /// The order in which the `Dialect` (the file's mapping from names to meanings) defined this
+    /// field. Of two fields with the same meaning and rank, the earlier one wins.
     pub definition_order: u32,
     /// Whether the field holds only arguments, never responses.
     pub is_argument: bool,
-    /// The time unit in nanoseconds, if the name includes one.
+    /// The length of the time unit in nanoseconds, if the name includes a unit, as `start_ms` does.
     pub unit_nanos: Option<i64>,
     /// The interned name.
     pub name: u32,

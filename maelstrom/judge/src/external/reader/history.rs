@@ -29,7 +29,9 @@ const COMMON_FUNCTION_NAMES: [&str; 16] = [
 ];
 
 impl Transcript {
-    /// Returns the operations as a history, with the names and values from the file.
+    /// Returns the operations as a history. If a completion has both a value and a separate
+    /// response field, such as `result`, both stay as they are in the file. An operation that the
+    /// file records in a single entry always gets its response as its value.
     pub fn to_history(&self) -> History {
         self.build_history(self.has_single_entry_operations)
     }
@@ -39,18 +41,18 @@ impl Transcript {
         self.build_history(true)
     }
 
-    fn build_history(&self, uses_answers: bool) -> History {
+    fn build_history(&self, responses_as_values: bool) -> History {
         let has_numeric_keys = self.is_json && self.has_numeric_log_keys();
         let mut history = History::default();
         for entry in &self.entries {
             let f = function_name(self.cells.interned_text(entry.function));
-            // If the file has a separate answer field, `apply_answers` has swapped that field with
-            // `value`, so the answer field now holds the original `value`.
+            // If the file has a separate response field (`Field::Answer`), `apply_answers` has
+            // swapped that field with `value`. The field therefore holds the original `value`.
             let answer_field = self.field_value(entry, Field::Answer);
-            let has_separate_answer = !uses_answers
+            let restores_original_value = !responses_as_values
                 && !answer_field.is_nil_or_absent()
                 && entry.kind != Some(Kind::Invoke);
-            let mut value = self.cells.value(if has_separate_answer {
+            let mut value = self.cells.value(if restores_original_value {
                 answer_field
             } else {
                 entry.value
@@ -64,8 +66,10 @@ impl Transcript {
             let mut operation = self.operation(entry, f, value);
             for field in self.extra_fields(entry) {
                 let value = match field.field {
-                    Field::Answer if has_separate_answer => self.cells.value(entry.value),
-                    Field::Answer if uses_answers || entry.kind != Some(Kind::Invoke) => continue,
+                    Field::Answer if restores_original_value => self.cells.value(entry.value),
+                    Field::Answer if responses_as_values || entry.kind != Some(Kind::Invoke) => {
+                        continue;
+                    }
                     _ => self.cells.value(field.value),
                 };
                 match &**self.cells.interned_text(field.name) {
@@ -79,7 +83,7 @@ impl Transcript {
         history
     }
 
-    /// Converts an entry to an operation, without its additional fields.
+    /// Converts an entry to an operation, without additional fields such as `error`.
     pub(crate) fn operation(&self, entry: &Entry, f: Cow<'static, str>, value: Value) -> Operation {
         Operation {
             index: entry.index as usize,
@@ -94,7 +98,8 @@ impl Transcript {
         }
     }
 
-    /// Adds an operation of a history, without any inference.
+    /// Appends an operation from a `History` as it is, without inferring the meanings of its
+    /// fields.
     pub(super) fn push_operation(&mut self, operation: &Operation) {
         let cells = &mut self.cells;
         let client = match operation.process {
@@ -120,7 +125,7 @@ impl Transcript {
             function: cells.intern_text(&operation.f),
             index: operation.index as u32,
             line: 0,
-            extra: self.push_extra_fields(extra.into_iter()),
+            extra_start: self.push_extra_fields(extra.into_iter()),
             operation_id: 0,
             kind: Some(operation.kind),
             has_single_value: false,
@@ -129,8 +134,8 @@ impl Transcript {
         self.entries.push(entry);
     }
 
-    /// Returns whether the keys of logs are numbers. In JSON, a poll result is an object, so its
-    /// keys have become strings.
+    /// Returns whether the `send` operations of a Kafka-style log use numbers as keys. The results
+    /// of polls cannot show this, because they are JSON objects, whose keys are always strings.
     fn has_numeric_log_keys(&self) -> bool {
         let is_send_with_numeric_key = |step: &Cell| match self.cells.as_seq(*step) {
             Some([name, key, ..]) => {
@@ -156,7 +161,7 @@ fn function_name(name: &str) -> Cow<'static, str> {
     }
 }
 
-/// Renames the steps (micro-operations) of a transaction as the dialect specifies.
+/// Renames the steps (micro-operations) of a transaction as the user specified with `--operation`.
 fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     let Some(steps) = value.as_seq() else {
         return value;
@@ -183,8 +188,9 @@ fn with_steps_renamed(value: Value, dialect: &Dialect) -> Value {
     )
 }
 
-/// Restores the lowercase keywords and numeric keys in the steps of a transaction or a log
-/// operation. JSON can represent neither.
+/// Restores what JSON cannot represent in the steps of a transaction or a log operation. The name
+/// of each step becomes a lowercase keyword. If `has_numeric_keys` is true, map keys become
+/// numbers.
 fn with_keywords(f: &str, value: Value, has_numeric_keys: bool) -> Value {
     let step_list_functions = ["txn", "send", "poll"];
     let Some(steps) = value.as_seq().filter(|_| {

@@ -6,7 +6,7 @@
 //!
 //! 1. Module [`parse`] turns text into a table of names and values.
 //! 2. Module [`infer`] fills in the gaps in the user's [`Dialect`], which assigns a meaning to each
-//!    field name and status word.
+//!    field name and status word (such as `"OK"` or `"busy"`).
 //! 3. Module [`apply`] interprets the table according to that dialect.
 //!
 //! The result has the structure of a Jepsen history, but takes a quarter of the memory of a
@@ -14,7 +14,7 @@
 
 mod answer;
 mod apply;
-mod choice;
+mod cli_option;
 mod dialect;
 mod field;
 mod history;
@@ -36,23 +36,25 @@ pub use parse::encoding::{MAX_TEXT_BYTES, read_text};
 pub use parse::source::MAX_ENTRY_BYTES;
 pub(crate) use {
     answer::{AnswerKind, mentioned_outcome},
-    choice::{CliOption, format_answer_option, format_option_value, option},
+    cli_option::{CliOption, format_answer_option, format_option_value, option},
     field::Field,
     infer::answers::{Payload, ResponseClassifier},
     time::Timestamp,
 };
 
-/// A placeholder for a missing index.
+/// The value of `Entry::index` if the file gives the entry no index.
 const NO_INDEX: u32 = u32::MAX;
 
 /// The entries of a history file in compact form, in the order in which they happened.
 #[derive(Clone, Debug, Default)]
 pub struct Transcript {
+    /// The storage for all values and interned names. A `Cell` is a compact handle for one value.
     pub(crate) cells: Cells,
     pub(crate) entries: Vec<Entry>,
-    /// The additional fields of all entries. The fields of each entry are adjacent.
+    /// The additional fields of all entries, that is, the fields that `Entry` has no member for.
+    /// The fields of each entry are adjacent.
     extra: Vec<ExtraField>,
-    /// The assumptions that were made, as sentences without a final period.
+    /// The assumptions that the reader made about the file, as sentences without a final period.
     notes: Vec<String>,
     /// A description of a problem that prevents any verdict.
     pub(crate) fatal_problem: Option<String>,
@@ -68,8 +70,8 @@ pub struct Transcript {
     has_single_entry_operations: bool,
     /// Whether any single-entry operation has an end time.
     has_end_times: bool,
-    /// Whether the values come from an argument-only field, such as `args`, and so cannot be
-    /// responses.
+    /// Whether `Entry::value` comes from an argument-only field, such as `args`, and so cannot be a
+    /// response.
     values_are_arguments: bool,
     /// Whether a field explicitly marks some operation as having found no value.
     pub(crate) has_explicit_not_found: bool,
@@ -79,7 +81,8 @@ pub struct Transcript {
     has_extra_field: [bool; field::FIELD_COUNT],
     pub(crate) dialect: Dialect,
     pub(crate) is_json: bool,
-    /// Whether transaction steps may be named differently from Jepsen's.
+    /// Whether the micro-operations (steps) of transactions may be spelled differently than in
+    /// Jepsen, for example in uppercase.
     has_nonstandard_steps: bool,
     time_normalizer: time::TimeNormalizer,
     /// The line numbers of the skipped maps, such as headers, that are not operations.
@@ -99,17 +102,18 @@ pub(crate) struct Entry {
     pub process: Cell,
     pub value: Cell,
     pub timestamp: Timestamp,
-    /// The interned name of the function.
+    /// The interned name of the function (Jepsen's `:f`), such as `read`.
     pub function: u32,
     pub index: u32,
     line: u32,
-    /// The position of this entry's first additional field in the transcript.
-    extra: u32,
+    /// The position of this entry's first additional field in `Transcript::extra`, or `u32::MAX` if
+    /// the entry has none.
+    extra_start: u32,
     /// An ID that links the invocation and the completion of a single-entry operation.
     operation_id: u32,
     pub kind: Option<Kind>,
-    /// Whether the file records only one value for the operation. That value may be either the
-    /// argument or the response.
+    /// Whether this is a single-entry operation without a separate response field. Its `value` may
+    /// then be either the argument or the response.
     pub has_single_value: bool,
     /// Whether a field marks the operation as having found nothing, regardless of `value`.
     pub found_nothing: bool,
@@ -121,8 +125,9 @@ const _: () = assert!(size_of::<Entry>() <= 48);
 /// An additional field, which not every entry has.
 #[derive(Clone, Copy, Debug)]
 struct ExtraField {
-    /// The position of the first additional field of the same entry.
-    first: u32,
+    /// Identifies the entry to which this field belongs: it equals that entry's `extra_start`.
+    entry_start: u32,
+    /// The meaning of the field.
     field: Field,
     /// The interned name.
     name: u32,
@@ -174,32 +179,35 @@ impl Transcript {
             .any(|field| self.has_extra_field[*field as usize])
     }
 
-    /// Returns the value of the additional field with this meaning.
-    pub(crate) fn field_value(&self, entry: &Entry, field: Field) -> Cell {
-        let position = self.field_position(entry, field);
+    /// Returns the value of the entry's additional field with the given meaning, or `Cell::ABSENT`
+    /// if there is no such field.
+    pub(crate) fn field_value(&self, entry: &Entry, meaning: Field) -> Cell {
+        let position = self.field_position(entry, meaning);
         position.map_or(Cell::ABSENT, |position| self.extra[position].value)
     }
 
-    /// Returns the name of the additional field with this meaning.
-    pub(crate) fn field_name_for(&self, entry: &Entry, field: Field) -> Option<&str> {
+    /// Returns the name of the entry's additional field with the given meaning.
+    pub(crate) fn field_name_for(&self, entry: &Entry, meaning: Field) -> Option<&str> {
         Some(
             self.cells
-                .interned_text(self.extra[self.field_position(entry, field)?].name),
+                .interned_text(self.extra[self.field_position(entry, meaning)?].name),
         )
     }
 
-    fn field_position(&self, entry: &Entry, field: Field) -> Option<usize> {
+    fn field_position(&self, entry: &Entry, meaning: Field) -> Option<usize> {
         let offset = self
             .extra_fields(entry)
-            .position(|extra_field| extra_field.field == field);
-        Some(offset? + entry.extra as usize)
+            .position(|extra_field| extra_field.field == meaning);
+        Some(offset? + entry.extra_start as usize)
     }
 
     /// Returns the additional fields of an entry.
     fn extra_fields(&self, entry: &Entry) -> impl Iterator<Item = &ExtraField> + Clone {
-        let first = entry.extra;
+        let first = entry.extra_start;
         let fields = self.extra.get(first as usize..).unwrap_or_default();
-        fields.iter().take_while(move |field| field.first == first)
+        fields
+            .iter()
+            .take_while(move |field| field.entry_start == first)
     }
 
     /// Stores the additional fields of an entry, and returns the position of the first, or
@@ -209,7 +217,7 @@ impl Transcript {
         for (ResolvedField { field, name, .. }, value) in fields {
             self.has_extra_field[field as usize] = true;
             self.extra.push(ExtraField {
-                first,
+                entry_start: first,
                 field,
                 name,
                 value,
@@ -224,7 +232,7 @@ impl Transcript {
 }
 
 impl From<&History> for Transcript {
-    /// Converts a history without any inference.
+    /// Converts a history as it is, without inferring a dialect.
     fn from(history: &History) -> Transcript {
         let mut transcript = Transcript::default();
         history

@@ -1,4 +1,5 @@
-//! Pairs invocations with completions, and derives transcripts with weaker real-time constraints.
+//! Pairs invocations with completions, and makes copies of a transcript (a parsed history) in which
+//! more operations are concurrent.
 
 use foldhash::HashMap;
 
@@ -10,8 +11,9 @@ use crate::history::Kind;
 /// completion, and vice versa. An unmatched entry is its own counterpart. Also returns whether each
 /// client alternates between invocations and completions.
 ///
-/// If `are_clients_numbered` is false, nemesis entries cannot be identified yet, so an `info` entry
-/// without an invocation is allowed.
+/// `are_clients_numbered` is false until the reader has told clients apart from the nemesis. An
+/// `info` entry without an invocation may then belong to the nemesis, so it does not count as a
+/// break in the alternation.
 pub(super) fn pairs(entries: &[Entry], are_clients_numbered: bool) -> (Vec<u32>, bool) {
     let mut counterparts: Vec<u32> = (0..entries.len() as u32).collect();
     let mut open_invocations: HashMap<u64, u32> = HashMap::default();
@@ -46,8 +48,8 @@ impl Transcript {
         pairs(&self.entries, true)
     }
 
-    /// Adds invocations to a transcript that has only completions. All operations become
-    /// concurrent, unless a single client performed them all.
+    /// Adds invocations to a transcript that has only completions. If a single client performed all
+    /// operations, they stay sequential. Otherwise they all become concurrent.
     pub(crate) fn with_invocations(&self) -> Transcript {
         let is_sequential = self.entries.is_sorted_by(|a, b| a.process == b.process);
         let mut transcript = self.clone();

@@ -33,7 +33,8 @@ impl Transcript {
     }
 
     /// Reads operations from Jepsen's EDN or from JSON, plain or gzipped, with any of the usual
-    /// field names and in any layout. The guide to `eddy check` lists the formats.
+    /// field names. The entries can be separated by any whitespace, or be enclosed in a list. The
+    /// guide to `eddy check` lists the formats.
     ///
     /// # Errors
     ///
@@ -53,7 +54,7 @@ impl Transcript {
         Transcript::read_as(dialect, None, &mut *encoding::decoding_reader(input)?)
     }
 
-    /// Reads operations from text. Detects the notation if `notation` is `None`.
+    /// Reads operations from text. Detects the notation (EDN or JSON) if `notation` is `None`.
     pub(in crate::external) fn read_as(
         dialect: &Dialect,
         notation: Option<Notation>,
@@ -62,8 +63,8 @@ impl Transcript {
         Transcript::from_table(dialect, source::parse(notation, input)?)
     }
 
-    /// Infers the dialect and applies it. Each round of inference sees the results of the previous
-    /// rounds.
+    /// Infers the dialect and applies it. Inferring and applying alternate, because later
+    /// inferences need the results of earlier ones.
     pub(super) fn from_table(user_dialect: &Dialect, table: Table) -> Result<Transcript> {
         let dialect = infer::infer_dialect(&table, user_dialect);
         let mut transcript = apply::build_transcript(table, dialect)?;
@@ -86,7 +87,8 @@ impl Transcript {
         Ok(transcript)
     }
 
-    /// Infers the meanings of statuses, flags and errors, and sets the outcomes accordingly.
+    /// Infers the meanings of statuses, flags and errors, and sets the outcome of each operation
+    /// (`ok`, `fail` or `info`) accordingly.
     pub(super) fn resolve_outcomes(&mut self) {
         use Field::{Condition, Error, Failure, Found, Indeterminate, Status, Success};
         let are_errors_informational = self.is_jepsen_format();

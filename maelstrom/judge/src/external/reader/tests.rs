@@ -1,3 +1,5 @@
+//! Tests the history reader with various notations, encodings and malformed files.
+
 use std::io::Write;
 
 use anyhow::Result;
@@ -126,7 +128,7 @@ fn non_history_error_lists_supported_formats() {
 }
 
 #[test]
-fn unreadable_history_error_suggests_a_fix() {
+fn unreadable_history_or_bad_dialect_is_rejected_with_advice() {
     for (text, advice) in [
         (
             r#"{"run": {"history": [{"f": "read"}]}}"#,
@@ -253,17 +255,18 @@ fn named_processes_are_numbered() {
         .collect();
     assert_eq!(processes, ["0", "1", "0", ":nemesis"]);
     // If some processes have numbers, a named process is a client only if it successfully calls the
-    // same function as a numbered process.
+    // same function as a numbered process. Process "a" qualifies, and "b" does not. `clients()`
+    // yields the entries of clients.
     let mixed_text = format!("{text} {{:type :invoke, :f :read, :process 0}}");
     let history = read(&mixed_text).unwrap();
     assert_eq!(history.clients().count(), 3);
-    let disjoint_history =
+    let history_without_shared_function =
         read(&mixed_text.replace(":f :read, :process 0", ":f :write, :process 0")).unwrap();
-    assert_eq!(disjoint_history.clients().count(), 1);
+    assert_eq!(history_without_shared_function.clients().count(), 1);
 }
 
 #[test]
-fn shuffled_entries_are_sorted_by_index() {
+fn entries_are_sorted_by_index_unless_indices_repeat() {
     let mut shuffled: Vec<&str> = EDN.lines().rev().collect();
     assert_eq!(to_edn_lines(&read(&shuffled.concat()).unwrap()), EDN);
     // If a file contains two histories, its indices repeat, so the entries are numbered in file order.
@@ -339,17 +342,20 @@ fn with_keys_uses_key_field_or_default_key() {
         keyed_values(fields).unwrap(),
         r#"[["x" 1] ["x" nil] ["y" nil]]"#
     );
-    for keys in [
+    // `with_keys` returns `None` if the values already are `[key value]` pairs, or if the history
+    // is empty.
+    for text in [
         "0 invoke write [1 2]",
         "0 invoke cas [0 [1 2]]",
         "0 invoke read nil\n1 invoke read [3 nil]",
         "",
     ] {
-        assert_eq!(keyed_values(keys), None, "{keys}");
+        assert_eq!(keyed_values(text), None, "{text}");
     }
 }
 
-/// Returns a file of 100 operations with fields of every kind, one entry per line.
+/// Returns a JSON history of 100 operations whose values include numbers, strings, lists and maps.
+/// Each operation takes two lines.
 fn long_history() -> String {
     let entry = |number: usize| {
         let (process, key) = (number / 2 % 5, number / 2);

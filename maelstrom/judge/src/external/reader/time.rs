@@ -18,13 +18,16 @@ const NANOS_PER_SECOND: i64 = 1_000_000_000;
 /// in the year 2096.
 const MAX_SECONDS: f64 = 4e9;
 
-/// Times at or above this value mean "never". Unix timestamps in nanoseconds reach this value in
-/// the year 2115.
+/// An end time at or above this value means that the operation never ended. Unix timestamps in
+/// nanoseconds reach this value in the year 2115.
 const NEVER_THRESHOLD: f64 = 4.6e18;
 
-/// The time of an entry, in nanoseconds. While a file is being read, the lowest bit records whether the
-/// number had a fractional part. Fractional times determine the unit of the integer times in the same
-/// file.
+/// The time of an entry, in nanoseconds.
+///
+/// Until `TimeNormalizer::finalize` runs, the value is shifted left by one bit, and the lowest bit
+/// is set if the number had a fractional part. A fractional time is converted to nanoseconds at
+/// once. An integer time without a unit is scaled later, because it has the same unit as the file's
+/// fractional times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp(i64);
 
@@ -61,8 +64,9 @@ enum Number {
 }
 
 impl RawTime {
-    /// Parses a number with an optional unit, a date, a time of day, or Rust's format of seconds
-    /// and nanoseconds.
+    /// Parses a number with an optional unit, a date, a time of day, or a map of seconds and
+    /// nanoseconds, as serde writes a `Duration`. `unit` is the unit in the field's name, in
+    /// nanoseconds.
     pub fn parse(cell: Cell, unit: Option<i64>, cells: &Cells) -> Option<RawTime> {
         let Some(n) = cell.as_int() else {
             return RawTime::from_value(&cells.value(cell), unit);
@@ -124,8 +128,9 @@ impl RawTime {
         end >= NEVER_THRESHOLD || (end <= 0.0 && end < start.as_float())
     }
 
-    /// Adds a duration if `sign` is 1, or subtracts it if `sign` is -1. Returns `None` if only one
-    /// of the two units is known.
+    /// Adds a duration if `sign` is 1, or subtracts it if `sign` is -1. If neither the time nor the
+    /// duration has a unit, they are assumed to have the same one. Returns `None` if only the time
+    /// has a unit, or if only the duration has one and the time is not a Unix timestamp.
     pub fn shifted(self, duration: RawTime, sign: i64) -> Option<RawTime> {
         let guessed_time_unit = match self.as_float() {
             1e9..MAX_SECONDS => Some(NANOS_PER_SECOND),
@@ -135,7 +140,8 @@ impl RawTime {
             (None, None) => (1, 1),
             (unit, duration_unit) => (unit.or(guessed_time_unit)?, duration_unit?),
         };
-        // Round the duration up, because a longer operation imposes fewer constraints.
+        // Round the duration up, because making an operation longer can never cause a false
+        // anomaly.
         let duration_in_time_units = duration.as_float() * duration_unit as f64 / unit as f64;
         let number = match self.number {
             Number::Integer(n)
@@ -156,9 +162,10 @@ impl RawTime {
 pub(super) struct TimeNormalizer {
     /// Whether a field name or a date specifies the unit.
     has_unit: bool,
-    /// If any time has a fractional part, the unit of all times, in nanoseconds. The unit is
-    /// seconds unless the numbers are too large to be seconds.
-    fraction_unit: Option<i64>,
+    /// The unit that was guessed from the first unitless time with a fractional part, in
+    /// nanoseconds. The guess is seconds, or a smaller unit if the number is too large to be
+    /// seconds.
+    unit_of_fractional_times: Option<i64>,
 }
 
 impl TimeNormalizer {
@@ -185,21 +192,24 @@ impl TimeNormalizer {
         } else {
             guessed_unit
         };
-        let unit = unit.unwrap_or_else(|| *self.fraction_unit.get_or_insert(guessed_unit));
+        let unit =
+            unit.unwrap_or_else(|| *self.unit_of_fractional_times.get_or_insert(guessed_unit));
         Timestamp(((x * unit as f64) as i64).saturating_mul(2) | 1)
     }
 
     /// Converts all times to nanoseconds since the start of the run. If the times are Unix
-    /// timestamps, the run starts at the earliest one.
+    /// timestamps, the run starts at the earliest one. Otherwise it starts at time 0.
     pub fn finalize(self, entries: &mut [Entry]) {
         let mut earliest = i64::MAX;
         for timestamp in known_timestamps(entries) {
             let (n, is_float) = (timestamp.0 >> 1, timestamp.0 & 1 == 1);
-            let unit = self.fraction_unit.filter(|_| !is_float && !self.has_unit);
+            let unit = self
+                .unit_of_fractional_times
+                .filter(|_| !is_float && !self.has_unit);
             timestamp.0 = n.saturating_mul(unit.unwrap_or(1));
             earliest = earliest.min(timestamp.0);
         }
-        let is_unit_known = self.has_unit || self.fraction_unit.is_some();
+        let is_unit_known = self.has_unit || self.unit_of_fractional_times.is_some();
         if let Some(unit) = unix_time_unit(earliest) {
             let unit = if is_unit_known { 1 } else { unit };
             known_timestamps(entries)
@@ -208,6 +218,8 @@ impl TimeNormalizer {
     }
 }
 
+/// Guesses the unit of a Unix timestamp from its magnitude, and returns the unit in nanoseconds.
+/// Returns `None` if the number is too small for a timestamp in milliseconds.
 fn unix_time_unit(time: i64) -> Option<i64> {
     Some(
         UNIX_TIME_UNITS

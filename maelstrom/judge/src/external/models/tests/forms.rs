@@ -1,5 +1,6 @@
 //! Tests the history formats of other tools and of hand-written files. The cases are in the text
-//! files in this directory.
+//! files in this directory. Each case has a header line, `| name | model | options | verdict |
+//! expected text`, followed by the history.
 
 use super::*;
 use crate::edn;
@@ -11,9 +12,10 @@ struct Case {
     model: &'static NamedModel,
     options: Options<'static>,
     dialect: Dialect,
-    verdict: String,
+    expected_verdict: String,
     /// A fragment that the explanation or a remark must contain.
     expected_text: String,
+    /// The content of the history file.
     text: String,
 }
 
@@ -51,7 +53,7 @@ fn cases() -> Vec<Case> {
             model: find(model).expect(model),
             options,
             dialect,
-            verdict: verdict.to_owned(),
+            expected_verdict: verdict.to_owned(),
             expected_text: expected_text.concat(),
             text: String::new(),
         });
@@ -91,6 +93,7 @@ fn printed_options_reproduce_verdict_in_strict_mode() {
     let mut failures = Vec::new();
     for case in cases().into_iter().filter(|case| !case.options.strict) {
         let transcript = Transcript::read_in(&case.dialect, case.text.as_bytes()).unwrap();
+        // These are the options that `eddy check` prints to describe how it read the file.
         let printed_options = case.model.dialect(&transcript, &case.options);
         let (mut options, mut dialect) = (case.options.clone(), Dialect::default());
         options.strict = true;
@@ -103,7 +106,7 @@ fn printed_options_reproduce_verdict_in_strict_mode() {
             .map(|analysis| (analysis.verdict().name(), analysis.explanation()));
         if !outcome
             .as_ref()
-            .is_ok_and(|(verdict, _)| *verdict == case.verdict)
+            .is_ok_and(|(verdict, _)| *verdict == case.expected_verdict)
         {
             failures.push(format!(
                 "{}: {} gives {outcome:?}",
@@ -135,7 +138,8 @@ fn third_party_formats_get_expected_verdicts() {
             let quick_analysis = case.model.check_transcript(&transcript, &case.options);
             assert_eq!(quick_analysis.verdict().name(), verdict, "{}", case.name);
             let text = analysis.explanation().unwrap_or_default() + &analysis.remarks().join("\n");
-            let is_expected = verdict == case.verdict && text.contains(&case.expected_text);
+            let is_expected =
+                verdict == case.expected_verdict && text.contains(&case.expected_text);
             (!is_expected).then(|| format!("{}: {verdict}. {text}", case.name))
         })
         .collect();
@@ -152,8 +156,8 @@ fn remarks_for(model: &str, text: &str, options: &Options<'_>) -> String {
 }
 
 #[test]
-fn assumption_notes_name_the_overriding_option() {
-    for (model, text, option) in [
+fn remarks_mention_assumption_or_overriding_option() {
+    for (model, text, expected_fragment) in [
         (
             "register",
             "{:process 0 :type :invoke :f :read :value nil} {:process 0 :type :ok :f :read :value 0}",
@@ -193,7 +197,7 @@ fn assumption_notes_name_the_overriding_option() {
         ),
     ] {
         let notes = remarks_for(model, text, &Options::default());
-        assert!(notes.contains(option), "{text}\n{notes}");
+        assert!(notes.contains(expected_fragment), "{text}\n{notes}");
     }
 }
 

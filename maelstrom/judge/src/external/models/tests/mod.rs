@@ -9,11 +9,13 @@ use crate::check::Verdict;
 use crate::check::tests::history;
 
 /// Returns the verdict on a sequence of operations, written as `f argument -> result` and separated
-/// by semicolons.
+/// by semicolons. The operations run one after another, each on its own process. The result `?`
+/// means indeterminate, `failed` means failed, and an omitted result echoes the argument.
 fn verdict(model: &str, operations: &str) -> Verdict {
     check(model, operations, &Options::default()).verdict()
 }
 
+/// Like `verdict`, but takes options and returns the whole analysis.
 fn check(model: &str, operations: &str, options: &Options<'_>) -> Box<dyn Analysis> {
     let mut entries = String::new();
     for (i, operation) in operations.split(';').map(str::trim).enumerate() {
@@ -149,6 +151,8 @@ fn models_distinguish_valid_from_invalid_histories() {
 
 #[test]
 fn model_and_operation_aliases_are_resolved() {
+    // Every history is invalid. An unrecognized operation name would make the verdict unknown
+    // instead.
     for (model, operations) in [
         ("FIFO_Queue", "enq 1; push 2; Poll nil -> 2"),
         ("lin-kv", "put 1; get nil -> 2"),
@@ -318,12 +322,16 @@ fn unseen_message_verdict_notes_final_poll_assumption() {
         assert_eq!(analysis.verdict(), Verdict::Invalid);
         analysis.remarks().concat()
     };
+    // If the poll returns only the first message, the second is merely unseen. If it returns only
+    // the second, it skipped the first, which is an anomaly regardless of any assumption.
     assert!(remarks("[0 5]").contains("assumed to end with polls"));
     assert_eq!(remarks("[1 6]"), "");
 }
 
 #[test]
 fn duplicate_send_makes_duplicate_poll_inconclusive() {
+    // The poll returns message 5 at two offsets. That is an anomaly if 5 was sent once, but proves
+    // nothing if it was sent twice.
     let send = |offset| format!("send [[:send 1 5]] -> [[:send 1 [{offset} 5]]];");
     let poll = "poll [[:poll]] -> [[:poll {1 [[0 5] [1 5]]}]]";
     assert_eq!(verdict("log", &(send(0) + poll)), Verdict::Invalid);

@@ -18,8 +18,10 @@ use crate::history::{Kind, Operation, Process};
 
 static OPERATION_TEMPLATE: LazyLock<Operation> = LazyLock::new(|| operation("0 invoke read nil"));
 
-/// Generates a history of fewer than eight operations, each by its own process. `apply_operation`
-/// applies an operation to the object and returns the operation's result.
+/// Generates a history of fewer than eight operations, each by its own process. `operation` samples
+/// a function and its argument. `apply_operation` applies an operation to the object and returns
+/// the operation's result. In half of the histories, one operation is chosen to be faulty. If it is
+/// a read or a dequeue, its result comes from `wrong_result`.
 fn generate(
     rng: &mut ChaCha8Rng,
     operation: impl Fn(&mut ChaCha8Rng, usize) -> (&'static str, Value),
@@ -28,6 +30,8 @@ fn generate(
 ) -> History {
     let count = rng.random_range(2..8);
     let requests: Vec<_> = (0..count).map(|index| operation(rng, index)).collect();
+    // Each event is a time, an operation's index and a phase: 0 for the invocation, 1 for the
+    // effect, and 2 for the completion.
     let mut events: Vec<(u32, usize, u8)> = Vec::new();
     for index in 0..count {
         let start_time = rng.random_range(0..30);
@@ -78,8 +82,8 @@ fn attempts(model: &str, history: &History) -> Vec<Attempt> {
     objects.get(0).attempts()
 }
 
-/// Asserts that the two verdicts from `run_case` agree for every seed, and that both valid and
-/// invalid histories occur.
+/// Asserts that two checkers agree for every seed, and that both valid and invalid histories occur.
+/// `run_case` returns the fast checker's verdict, the reference verdict and the history.
 fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict, History)) {
     let (case_count, mut valid_count) = (cases(1000), 0);
     for seed in 0..case_count {
@@ -98,8 +102,8 @@ fn assert_verdicts_agree(run_case: impl Fn(&mut ChaCha8Rng) -> (Verdict, Verdict
     );
 }
 
-/// Compares the two checkers on a collection. `removal_position` maps the collection's length to
-/// the position of the element to remove.
+/// Compares the specialized checker of a collection with the general search. `removal_position`
+/// maps the collection's length to the position of the element to remove.
 fn compare_collection_checkers(
     name: &str,
     collection: Collection,
@@ -179,7 +183,8 @@ fn register_fast_path_agrees_with_the_full_check() {
     });
 }
 
-/// A grow-only set. An `Ok` operation adds an element, and an `Err` operation reads the whole set.
+/// A grow-only set. `Op` uses `Result` only to tell two kinds of operation apart: `Ok` adds an
+/// element, and `Err` is a read, with the elements that it returned, if any.
 struct GrowOnlySet;
 
 impl Model for GrowOnlySet {

@@ -1,5 +1,6 @@
 //! Validates the entries of a file and fills in omitted fields, so that the entries form a history
-//! in Jepsen's format.
+//! in Jepsen's format. An entry is an invocation or a completion, and its function is the name of
+//! its operation (Jepsen's `:f`).
 
 use std::collections::BTreeSet;
 
@@ -12,8 +13,8 @@ use crate::external::reader::{Entry, Field, NO_INDEX, Transcript};
 use crate::history::Kind;
 
 impl Transcript {
-    /// Checks that the entries are consistent with each other, and sets the type and the time of
-    /// each entry.
+    /// Validates the entries after the last one has been added. Also converts their times to
+    /// nanoseconds, and fills in their types if the file has none.
     ///
     /// # Errors
     ///
@@ -26,7 +27,7 @@ impl Transcript {
         self.fill_in_kinds()
     }
 
-    /// Fills in omitted fields, and removes the operations that the dialect ignores.
+    /// Fills in omitted fields, and removes the operations that the user mapped to `ignore`.
     ///
     /// # Errors
     ///
@@ -42,7 +43,8 @@ impl Transcript {
         Ok(())
     }
 
-    /// Assigns strictly increasing indices to the entries.
+    /// Assigns strictly increasing indices to the entries. An entry keeps its index from the file
+    /// where possible.
     pub(in crate::external) fn assign_indices(&mut self) {
         let mut next = 0;
         for entry in &mut self.entries {
@@ -67,8 +69,8 @@ impl Transcript {
         }
     }
 
-    /// Adds a note about skipped maps that are not operations, such as a header. Fails if the file
-    /// has only such maps.
+    /// Adds a note for the user if some maps of the file, such as a header, were skipped because
+    /// they are not operations. Returns an error if all maps were skipped.
     fn report_skipped_maps(&mut self) -> Result<()> {
         let Some(line) = self.skipped_lines.first() else {
             return Ok(());
@@ -113,7 +115,9 @@ impl Transcript {
         Ok(())
     }
 
-    /// Copies omitted fields from each invocation to its completion.
+    /// Copies an omitted function or value from each invocation to its completion. If both lack a
+    /// function and the value looks like a transaction, the function becomes `txn`. A function ID
+    /// of 0 means that the function is omitted.
     fn fill_in_functions_and_values(&mut self) -> Result<()> {
         let lacks_function_or_value =
             |entry: &Entry| entry.function == 0 || entry.value.is_absent();
@@ -143,9 +147,13 @@ impl Transcript {
                 (0, invocation) => invocation,
                 (function, _) => function,
             };
-            let is_answered = !answer.is_absent() && entry.kind != Some(Kind::Invoke);
+            let has_response_field = !answer.is_absent() && entry.kind != Some(Kind::Invoke);
             self.entries[position] = Entry {
-                value: if is_answered { entry.value } else { value },
+                value: if has_response_field {
+                    entry.value
+                } else {
+                    value
+                },
                 function,
                 ..entry
             };

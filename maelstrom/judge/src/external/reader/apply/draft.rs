@@ -1,4 +1,8 @@
-//! Converts one parsed map of a history file into an entry of the transcript.
+//! Converts one parsed map of a history file into an entry (an invocation or a completion) of the
+//! transcript.
+//!
+//! A `Field` is the *meaning* of a field, such as the process or the key. The `Dialect` maps the
+//! file's field names to these meanings.
 
 mod kind;
 mod times;
@@ -14,11 +18,12 @@ use crate::history::Kind;
 #[derive(Debug)]
 pub(super) struct DraftEntry {
     pub line: u32,
-    /// Whether the dialect has a word for invocations.
+    /// Whether some value of the type field denotes an invocation.
     has_invocations: bool,
     /// The fields in file order, after a sentinel that represents an absent field.
     fields: Vec<(ResolvedField, Cell)>,
-    /// For each meaning, the position of the field that has it, or 0 for the sentinel.
+    /// For each meaning, the position in `fields` of the field that has it. The position is 0, the
+    /// sentinel, if no field has that meaning.
     positions: [usize; FIELD_COUNT],
 }
 
@@ -46,7 +51,8 @@ impl DraftEntry {
         self.positions = [0; FIELD_COUNT];
     }
 
-    /// Returns whether the entry has a process, or a function and at least one value, key or time.
+    /// Returns whether the map is an operation rather than a header. An operation has either a
+    /// process, or a function together with a value, a key or a time.
     pub fn is_operation(&self) -> bool {
         use Field::{Answer, End, Key, Start, Time, Value};
         let has = |field| !self.get(field).is_absent();
@@ -54,8 +60,8 @@ impl DraftEntry {
             || (has(Field::Function) && [Value, Answer, Key, Start, End, Time].into_iter().any(has))
     }
 
-    /// Adds a field. If two fields have the same meaning, the higher rank wins, and ties go to the
-    /// field that the dialect defined first.
+    /// Adds a field. If two fields have the same meaning, the higher rank (confidence in the
+    /// meaning) wins, and ties go to the field that the dialect defined first.
     pub fn set(&mut self, resolved_field: ResolvedField, value: Cell) {
         let position = &mut self.positions[resolved_field.field as usize];
         let (current_field, current_value) = &self.fields[*position];
@@ -147,7 +153,7 @@ impl DraftEntry {
             // Some tools write -1 for a missing index.
             index: index.map_or(NO_INDEX, |index| u32::try_from(index).unwrap_or(NO_INDEX)),
             line: self.line,
-            extra: transcript.push_extra_fields(self.remaining_fields()),
+            extra_start: transcript.push_extra_fields(self.remaining_fields()),
             operation_id: transcript.entries.len() as u32,
             kind,
             has_single_value: is_single_entry,
@@ -163,7 +169,8 @@ impl DraftEntry {
             kind: Some(Kind::Invoke),
             ..entry
         });
-        // An operation without an end is indeterminate, and its client may continue immediately.
+        // An operation without an end time is indeterminate. Its completion gets the start time, so
+        // that its client's next operation does not overlap it.
         let kind = match (kind, end_time) {
             (None | Some(Kind::Ok), None) => Kind::Info,
             (kind, _) => kind.unwrap_or(Kind::Ok),
@@ -176,8 +183,9 @@ impl DraftEntry {
         Ok(())
     }
 
-    /// Returns the fields that were not taken. If several fields have the same meaning, only one
-    /// keeps that meaning. Status, flag and error fields are exempt from this rule.
+    /// Returns the fields that have not been removed. If several fields have the same meaning, only
+    /// the winner chosen by `set` keeps it, and the others become `Ignored` or `Other`. Status,
+    /// flag and error fields all keep their meanings, because each can affect the outcome.
     fn remaining_fields(&self) -> impl Iterator<Item = (ResolvedField, Cell)> {
         let fields = self.fields.iter().enumerate();
         let fields = fields.filter(|(_, (_, value))| !value.is_absent());
@@ -334,8 +342,8 @@ impl DraftEntry {
         );
     }
 
-    /// Removes and returns the argument or the response. A compare-and-set may have a separate
-    /// field for its expected value, and another for its new value.
+    /// Removes and returns the argument or the response. If a compare-and-set has separate fields
+    /// for its expected value and its new value, returns the two as a pair.
     fn take_value(&mut self, function: Cell, cells: &mut Cells) -> Cell {
         let (value, from) = (self.take_field(Field::Value), self.get(Field::Expected));
         let is_cas = || cells.as_name(function).is_some_and(is_cas);
@@ -370,7 +378,7 @@ impl DraftEntry {
 }
 
 impl Transcript {
-    /// Returns the fields of a map.
+    /// Returns the fields of a map with their meanings, or an empty list if `cell` is not a map.
     fn resolve_map_fields(&mut self, cell: Cell) -> Vec<(ResolvedField, Cell)> {
         let map = self
             .cells

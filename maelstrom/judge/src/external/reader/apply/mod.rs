@@ -1,5 +1,6 @@
-//! The reader's third stage: builds a [`Transcript`] from the parsed table. This stage infers
-//! nothing. The meaning of every field name and status word comes from the `Dialect`.
+//! The reader's third stage: builds a [`Transcript`] from the parsed table. The table has one row
+//! for each map in the history file. This stage infers nothing: it looks up the meaning of every
+//! field name and status word in the `Dialect`.
 
 mod arrange;
 mod draft;

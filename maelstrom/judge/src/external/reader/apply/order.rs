@@ -1,4 +1,5 @@
-//! Sorts the entries of a file into the order in which they happened.
+//! Sorts the entries (invocations and completions) of a file into the order in which they happened.
+//! The file's `Dialect` specifies whether to sort by index, by time or not at all.
 
 use std::collections::BTreeMap;
 
@@ -78,11 +79,11 @@ impl Transcript {
         self.notes.push(note.to_owned());
     }
 
-    /// Returns the line number of the first entry whose end time precedes its start time.
+    /// Returns the line number of the first operation whose end time precedes its start time.
     fn first_inverted_interval_line(&self) -> Option<u32> {
         let mut has_begun = vec![false; self.entries.len()];
-        let mut single_entries = self.entries.iter().filter(|entry| entry.has_single_value);
-        let inverted_entry = single_entries.find(|entry| {
+        let mut interval_entries = self.entries.iter().filter(|entry| entry.has_single_value);
+        let inverted_entry = interval_entries.find(|entry| {
             let has_begun = &mut has_begun[entry.operation_id as usize];
             *has_begun |= entry.kind == Some(Kind::Invoke);
             !*has_begun
@@ -91,7 +92,8 @@ impl Transcript {
     }
 }
 
-/// Sorts entries by index, unless the entries that have an index are already in order.
+/// Sorts entries by index, unless the entries that have an index are already in order. In that
+/// case, entries without an index keep their positions.
 pub(in crate::external) fn sort_by_index(entries: &mut [Entry]) {
     let indices = entries.iter().map(|entry| entry.index);
     if !indices.filter(|index| *index != NO_INDEX).is_sorted() {
@@ -115,7 +117,8 @@ pub(in crate::external) fn sort_by_time(entries: &mut [Entry]) -> Option<u32> {
 }
 
 /// Orders entries with equal times so that as many operations as possible overlap. Each completion
-/// is delayed until just before its client's next invocation.
+/// is delayed as long as possible: until just before its client's next invocation, or until the end
+/// of the tie.
 ///
 /// If several clients end one operation and begin another at the same time, their order is a guess.
 /// Returns the line number of the first such entry.
@@ -125,7 +128,8 @@ fn break_ties(entries: &mut [Entry]) -> Option<u32> {
         if tied_entries.len() < 2 {
             continue;
         }
-        // Assign each entry to a round: invocations get even rounds, and completions get odd rounds.
+        // Assign each entry a round number, by which the entries are then sorted. Invocations get
+        // even rounds, and completions get odd rounds. A client's rounds increase.
         let mut rounds: Vec<(usize, u64, Entry)> = Vec::with_capacity(tied_entries.len());
         let mut last_position_by_client: BTreeMap<u64, usize> = BTreeMap::new();
         for entry in tied_entries.iter() {
@@ -141,6 +145,7 @@ fn break_ties(entries: &mut [Entry]) -> Option<u32> {
                 *entry,
             ));
         }
+        // If a client's last entry is a completion, move it to the end of the tie.
         for position in last_position_by_client.into_values() {
             if rounds[position].0 % 2 == 1 {
                 rounds[position].0 = usize::MAX;

@@ -2,7 +2,8 @@
 //!
 //! Jepsen records the outcome in `type` and the result in `value`. Other tools give every
 //! completion the same type, and put the outcome in separate fields such as `result`, `status`,
-//! `ok`, `error` and `timeout`.
+//! `ok`, `error` and `timeout`. A field that holds the response, such as `result`, is called the
+//! *answer field*. The *function* of an operation is its name, such as `read`.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +11,13 @@ use foldhash::HashMap;
 
 use crate::edn::Cell;
 use crate::external::reader::answer::{AnswerKind, OutcomeSignal};
-use crate::external::reader::choice::option;
+use crate::external::reader::cli_option::option;
 use crate::external::reader::field::Field;
 use crate::external::reader::{Entry, ExtraField, Transcript};
 use crate::history::Kind;
 
-/// The meaning of each value of a status, flag or error field.
+/// The outcome that each value of a status, flag or error field indicates (its *signal*), or `None`
+/// if it indicates no outcome.
 #[derive(Debug, Default)]
 pub(in crate::external) struct OutcomeSignals(HashMap<SignalKey, Option<OutcomeSignal>>);
 
@@ -80,8 +82,10 @@ struct OutcomeStats {
 
 impl Transcript {
     /// Swaps the value and the answer field of each completion, so that the value is the response.
-    /// If the dialect defines a function's answer field as a status, the field is relabeled instead
-    /// of swapped.
+    /// If a function's answer field holds only a status, the field is marked as a status field
+    /// instead.
+    ///
+    /// `counterparts` gives the position of each completion's invocation.
     pub(in crate::external) fn apply_answers(&mut self, counterparts: &[u32]) {
         let mut is_status_cache: HashMap<u32, bool> = HashMap::default();
         for (position, invocation) in counterparts.iter().enumerate() {
@@ -111,7 +115,9 @@ impl Transcript {
         }
     }
 
-    /// Sets the outcome of each operation that returned.
+    /// Sets the outcome of each operation that returned, according to the signals of its fields.
+    /// Also adds a note if a function never succeeded according to its success flag, because the
+    /// field may then mean something else.
     pub(in crate::external) fn apply_signals(&mut self, signals: &OutcomeSignals) {
         let mut stats_by_function: BTreeMap<u32, OutcomeStats> = BTreeMap::new();
         for position in 0..self.entries.len() {
@@ -161,7 +167,8 @@ impl Transcript {
 }
 
 impl Entry {
-    /// Returns whether this is a client's completion that is not known to have failed or timed out.
+    /// Returns whether this is a client's completion of type `ok`. A status or a flag may still
+    /// show that the operation failed.
     pub(in crate::external) fn has_returned(&self) -> bool {
         self.kind == Some(Kind::Ok) && self.client().is_some()
     }

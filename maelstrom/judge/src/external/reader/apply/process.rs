@@ -22,8 +22,9 @@ enum RecordedProcess {
 
 impl Transcript {
     /// Assigns each client a number. As in Jepsen, if some processes have numbers, a process with a
-    /// name is treated as the nemesis. The exception is a named process that successfully calls the
-    /// same function as a numbered client.
+    /// name is treated as the nemesis. However, a named process is a client if it successfully
+    /// calls a function (such as `read`) that a numbered client also calls. If no process has a
+    /// number, every name other than `nemesis` is a client.
     pub(in crate::external) fn assign_processes(&mut self) -> Result<()> {
         let is_number = |entry: &Entry| entry.process.as_int().is_some_and(|number| number >= 0);
         if self.entries.iter().all(is_number) {
@@ -52,14 +53,14 @@ impl Transcript {
         } else {
             BTreeSet::new()
         };
-        let successor_numbers =
+        let numbers_plus_one =
             recorded_by_cell
                 .values()
                 .filter_map(|recorded_process| match recorded_process {
                     RecordedProcess::Number(number) => Some(number + 1),
                     _ => None,
                 });
-        let first_free_number = successor_numbers.max().unwrap_or(0);
+        let first_free_number = numbers_plus_one.max().unwrap_or(0);
         let mut numbers: BTreeMap<&str, u64> = BTreeMap::new();
         let mut name_read_as_nemesis = None;
         for entry in &mut self.entries {
@@ -77,9 +78,9 @@ impl Transcript {
                     Some(*numbers.entry(name).or_insert(next))
                 }
                 RecordedProcess::Nemesis => None,
-                // An `info` entry without a process is either a fault or a completion. Assign the
-                // entry to the nemesis. If it was a completion, its operation is still
-                // indeterminate.
+                // An `info` entry without a process is either a fault or a completion. Assigning it
+                // to the nemesis is safe in both cases: an operation that loses its `info`
+                // completion is still indeterminate.
                 RecordedProcess::Missing if entry.kind == Some(Kind::Info) => None,
                 RecordedProcess::Missing => {
                     let message = "an operation needs a :process, as others here have one";
@@ -151,8 +152,9 @@ impl Transcript {
         })
     }
 
-    /// Assigns each operation its own client, and matches each completion with its only possible
-    /// invocation.
+    /// Handles a file in which no entry names a client. Gives each operation its own client, and
+    /// matches each completion with the open invocation that it fits. Returns an error if a
+    /// completion fits several invocations, or if an `ok` or `fail` completion fits none.
     fn infer_anonymous_clients(&mut self) -> Result<()> {
         let mut open_invocations: Vec<(u64, Entry)> = Vec::new();
         let mut next_client = 0;
@@ -200,16 +202,16 @@ impl Transcript {
             && self.is_compatible_response(completion.value, invocation.value)
     }
 
-    /// Returns whether a completion with the value `answer` can belong to an invocation with the
+    /// Returns whether a completion with the value `response` can belong to an invocation with the
     /// value `argument`.
-    fn is_compatible_response(&self, answer: Cell, argument: Cell) -> bool {
-        match (self.cells.as_seq(answer), self.cells.as_seq(argument)) {
-            _ if argument.is_nil_or_absent() || answer.is_nil_or_absent() => true,
-            (Some(answer), Some(argument)) if answer.len() == argument.len() => {
-                let mut parts = answer.iter().zip(argument);
-                parts.all(|(answer, argument)| self.is_compatible_response(*answer, *argument))
+    fn is_compatible_response(&self, response: Cell, argument: Cell) -> bool {
+        match (self.cells.as_seq(response), self.cells.as_seq(argument)) {
+            _ if argument.is_nil_or_absent() || response.is_nil_or_absent() => true,
+            (Some(response), Some(argument)) if response.len() == argument.len() => {
+                let mut parts = response.iter().zip(argument);
+                parts.all(|(response, argument)| self.is_compatible_response(*response, *argument))
             }
-            _ => self.cells.are_equal(answer, argument),
+            _ => self.cells.are_equal(response, argument),
         }
     }
 }

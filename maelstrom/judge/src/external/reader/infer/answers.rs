@@ -1,5 +1,5 @@
 //! Infers outcomes from the responses to one function, such as `cas`, or from the values of one
-//! status field.
+//! status field. The code and the command line call a response an *answer*.
 //!
 //! An unrecognized response makes the operation indeterminate, and is reported to the user. An
 //! indeterminate operation may or may not have taken effect, so any violation that is still found
@@ -11,7 +11,7 @@ use crate::edn::{Cell, Value};
 use crate::external::reader::answer::{
     AnswerKind, OutcomeSignal, classify_http_status, is_word, mentioned_outcome,
 };
-use crate::external::reader::choice::{CliOption, format_answer_option, option};
+use crate::external::reader::cli_option::{CliOption, format_answer_option, option};
 use crate::external::reader::{Field, Transcript};
 use crate::history::Kind;
 
@@ -41,7 +41,7 @@ enum Interpretation {
     Known(AnswerKind),
     /// The response is unrecognized, and looks like a status message.
     Message,
-    /// The response is unrecognized, and contains no digits.
+    /// The response is unrecognized, and contains no digits. It may be a status word or data.
     Word,
     /// The response is unrecognized, and looks like an identifier or a record.
     Data,
@@ -53,19 +53,21 @@ pub(crate) struct ResponseClassifier {
     /// The name of the function or the field.
     scope: String,
     payload: Payload,
-    /// The interpretation of each response, except for `nil` and for numbers that may be data.
+    /// The interpretation of each response. A `nil` or a number that cannot be interpreted on its
+    /// own is recorded in `has_nil` or `numeric_range` instead.
     interpretations: HashMap<Cell, Interpretation>,
     /// The keys of `interpretations`, in order of first appearance.
     distinct_responses: Vec<Cell>,
     /// The number of distinct unknown responses.
     unknown_count: usize,
     has_success_word: bool,
-    /// Whether any response may mean success.
-    may_have_success: bool,
+    /// Whether any response other than `nil` may mean success. `expect_confirmation` also sets
+    /// this.
+    may_have_explicit_success: bool,
     has_zero: bool,
     has_nil: bool,
-    /// The smallest and the largest numeric response, and whether all numeric responses are status
-    /// codes.
+    /// The smallest and the largest numeric response, and whether all numeric responses are HTTP
+    /// status codes.
     numeric_range: Option<(i64, i64, bool)>,
 }
 
@@ -78,7 +80,7 @@ impl ResponseClassifier {
             distinct_responses: Vec::new(),
             unknown_count: 0,
             has_success_word: false,
-            may_have_success: false,
+            may_have_explicit_success: false,
             has_zero: false,
             has_nil: false,
             numeric_range: None,
@@ -87,7 +89,7 @@ impl ResponseClassifier {
 
     /// Records a response that echoes the argument, which is how Jepsen's clients report success.
     pub fn record_echo(&mut self) {
-        self.may_have_success = true;
+        self.may_have_explicit_success = true;
     }
 
     /// Returns whether any response is a word for success, such as `OK`.
@@ -95,10 +97,10 @@ impl ResponseClassifier {
         self.has_success_word
     }
 
-    /// Records that other functions confirm success explicitly. A `nil` response to this function
-    /// may then be a rejection.
+    /// Records that other functions confirm success explicitly, for example with `OK`. This
+    /// function would presumably do the same, so a `nil` response to it may be a rejection.
     pub fn expect_confirmation(&mut self) {
-        self.may_have_success = true;
+        self.may_have_explicit_success = true;
     }
 
     /// Records a response.
@@ -141,9 +143,12 @@ impl ResponseClassifier {
         match interpretation {
             Interpretation::Declared(answer_kind) | Interpretation::Known(answer_kind) => {
                 self.has_success_word |= answer_kind == AnswerKind::Success;
-                self.may_have_success |= answer_kind <= AnswerKind::Success;
+                self.may_have_explicit_success |= answer_kind <= AnswerKind::Success;
             }
-            _ => (self.may_have_success, self.unknown_count) = (true, self.unknown_count + 1),
+            _ => {
+                (self.may_have_explicit_success, self.unknown_count) =
+                    (true, self.unknown_count + 1)
+            }
         }
         self.interpretations.insert(answer, interpretation);
         self.distinct_responses.push(answer);
@@ -154,10 +159,11 @@ impl ResponseClassifier {
         let are_codes = are_codes && classify_http_status(number).is_some();
         self.numeric_range = Some((min.min(number), max.max(number), are_codes));
         self.has_zero |= number == 0;
-        self.may_have_success = true;
+        self.may_have_explicit_success = true;
     }
 
-    /// Returns the outcome of an operation with this response, or `None` if the response is data.
+    /// Returns the outcome of an operation with this response, or `None` if the response is data
+    /// and so indicates no outcome.
     pub fn outcome(&self, answer: Cell) -> Option<Kind> {
         match self.meaning(answer.or(Cell::NIL)) {
             Some(AnswerKind::Data) => None,
@@ -174,7 +180,7 @@ impl ResponseClassifier {
                 // Do not treat `nil` as success if other operations got an explicit confirmation,
                 // because `nil` may then be a rejection.
                 _ if answer.is_nil_or_absent() => (self.payload == Payload::Any
-                    || !self.may_have_success)
+                    || !self.may_have_explicit_success)
                     .then_some(AnswerKind::Success),
                 (Some(number), Some((.., true))) => {
                     classify_http_status(number).or(Some(AnswerKind::Data))
@@ -201,7 +207,8 @@ impl ResponseClassifier {
     }
 
     /// Interprets a numeric response to a lock or a compare-and-set, given the range of all such
-    /// responses.
+    /// responses. The ranges 0 to 1 and -1 to 0 suggest a success flag, and larger numbers are
+    /// data. Returns `None` if the number is ambiguous.
     fn interpret_numeric_flag(&self, number: i64, min: i64, max: i64) -> Option<AnswerKind> {
         match (number, min, max) {
             (0, 0, 1) | (-1, -1, 0) => Some(AnswerKind::Failure),
@@ -212,7 +219,8 @@ impl ResponseClassifier {
         }
     }
 
-    /// Returns the distinct responses, except for numbers that can only be data.
+    /// Returns the distinct responses that may need an option or a hint. Of the numbers in
+    /// `numeric_range`, this includes only the smallest, the largest and 0.
     fn responses_to_explain(&self) -> impl Iterator<Item = Cell> {
         let (min, max) = self.numeric_range.map(|(min, max, _)| (min, max)).unzip();
         let numbers = [min, max.filter(|_| max != min), self.has_zero.then_some(0)];
@@ -258,7 +266,8 @@ impl ResponseClassifier {
         let is_unknown = |answer: &Cell| {
             self.meaning(*answer).is_none() && !(ignores_nil && answer.is_nil_or_absent())
         };
-        // If 0 is one of several unknown codes, ask about the other codes first.
+        // If 0 is one of several unknown codes, ask about the other codes first. Once those are
+        // defined, 0 is inferred to mean success.
         let answer = self
             .responses_to_explain()
             .filter(is_unknown)
@@ -319,11 +328,14 @@ impl ResponseClassifier {
         })
     }
 
-    /// Returns a note if ambiguous responses were interpreted as success.
+    /// Returns a note for the user if `nil` or 0 was interpreted as success, although it may mean a
+    /// rejection.
     pub fn assumed_success_note(&self) -> Option<String> {
         let answer = match (self.payload, self.numeric_range) {
             (Payload::CasValue, _)
-                if self.has_nil && !self.may_have_success && self.distinct_responses.is_empty() =>
+                if self.has_nil
+                    && !self.may_have_explicit_success
+                    && self.distinct_responses.is_empty() =>
             {
                 "null"
             }
@@ -369,7 +381,8 @@ fn unknown_word_in(answer: &Value, transcript: &Transcript) -> Option<Value> {
     OutcomeSignal::unknown_word(signals_in(answer, transcript)?)
 }
 
-/// Returns the signal and the value of each outcome-related field in a map.
+/// Returns each field of a map that is evidence about the outcome, as a pair of that evidence and
+/// the field's value. Returns `None` if the response is not a map.
 fn signals_in(
     answer: &Value,
     transcript: &Transcript,

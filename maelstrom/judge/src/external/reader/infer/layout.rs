@@ -6,20 +6,27 @@ use crate::external::reader::dialect::Dialect;
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::parse::Table;
 
-/// Returns the names that were inferred to have this meaning, highest rank first.
-fn names_with_inferred_meaning(table: &Table, dialect: &Dialect, field: Field) -> Vec<u32> {
+/// Returns the file's field names whose inferred (not declared) meaning is `wanted_meaning`. The
+/// names with the most certain meaning (the highest rank) come first.
+fn names_with_inferred_meaning(
+    table: &Table,
+    dialect: &Dialect,
+    wanted_meaning: Field,
+) -> Vec<u32> {
     let meaning = |name: &u32| dialect.field_meaning(table.cells.interned_text(*name));
     let mut names = table.names();
     names.retain(|name| {
-        meaning(name).is_some_and(|meaning| meaning.field == field && meaning.rank < Rank::Declared)
+        meaning(name)
+            .is_some_and(|meaning| meaning.field == wanted_meaning && meaning.rank < Rank::Declared)
     });
     names.sort_by_key(|name| std::cmp::Reverse(meaning(name).map(|meaning| meaning.rank)));
     names
 }
 
 /// Handles files in which `type` holds the operation name, and a field such as `event`, `action` or
-/// `status` holds the entry type.
+/// `status` holds the entry type (invocation or completion).
 pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
+    // A shape is the list of fields that an entry has.
     let shapes = shape_meanings(table, dialect);
     let is_operation = |shape: &[Field]| {
         let fields = [Field::Process, Field::Function, Field::Value, Field::Answer];
@@ -39,8 +46,8 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     let Some(&name) = type_field_names.iter().find(|name| !holds_types(name)) else {
         return;
     };
-    // Consider only the shapes (lists of field names) of operations that have this field. This
-    // excludes nemesis entries, for example.
+    // The field `name` was taken for the entry type, but holds something else. Collect the other
+    // fields of the operations that have this field. This excludes nemesis entries, for example.
     let other_fields = || {
         let shapes = table.shapes.iter().zip(&shapes);
         shapes
@@ -70,8 +77,12 @@ pub(super) fn infer_operation_field(table: &Table, dialect: &mut Dialect) {
     }
 }
 
-/// Reinterprets fields such as `return` that were assumed to be end times. The assumption is wrong
-/// if the file has separate invocation entries, unless those entries are timed by a start field.
+/// Reinterprets fields that were taken for end times because of their names. A file with separate
+/// invocation entries needs no end times, so in such a file a field named `return` becomes the
+/// response, and the others are ignored.
+///
+/// Does nothing if some entry has a start field instead of a time field, because the end field then
+/// holds a time too.
 pub(super) fn revise_end_fields(table: &Table, dialect: &mut Dialect) {
     let is_timed_by_start =
         |shape: &Vec<Field>| shape.contains(&Field::Start) && !shape.contains(&Field::Time);

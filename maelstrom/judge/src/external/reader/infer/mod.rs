@@ -1,9 +1,11 @@
-//! The reader's second stage: infers the missing parts of a [`Dialect`] from the field names and
-//! status words in the parsed table. Only exact, known spellings are recognized.
+//! The reader's second stage: infers the meanings of the field names and status words that the user
+//! did not declare, and adds them to the [`Dialect`]. The input is a `Table`, which has one row for
+//! each entry of the history file. Only exact, known spellings are recognized.
 //!
 //! This module and its submodules [`names`] and [`layout`] infer the meanings of fields and entry
 //! types. Once the entries are built, module [`order`] infers their order, and modules [`outcomes`]
-//! and [`answers`] infer their outcomes. Module [`unknown`] examines the remaining fields.
+//! and [`answers`] infer their outcomes. Module [`unknown`] examines the fields whose names are not
+//! recognized.
 
 pub(super) mod answers;
 mod layout;
@@ -79,9 +81,9 @@ fn shape_meanings(table: &Table, dialect: &Dialect) -> Vec<Vec<Field>> {
         .collect()
 }
 
-/// Returns the distinct values of the selected fields. `select` receives the meaning of a field and
-/// the meanings of all fields in its entry.
-fn distinct_values(
+/// Returns the distinct values of the fields that `select` accepts. `select` receives the meaning
+/// of a field and the meanings of all fields in its entry.
+fn distinct_values_by_meaning(
     table: &Table,
     dialect: &Dialect,
     select: impl Fn(Field, &[Field]) -> bool,
@@ -93,8 +95,8 @@ fn distinct_values(
     })
 }
 
-/// Returns the distinct values of the selected fields. `select` receives the index of a shape and
-/// an interned name.
+/// Like `distinct_values_by_meaning`, but `select` receives the index of the entry's shape and the
+/// interned name of a field.
 fn distinct_values_by_name(table: &Table, select: impl Fn(usize, u32) -> bool) -> Vec<Cell> {
     let columns: Vec<Vec<usize>> = (table.shapes.iter().enumerate())
         .map(|(shape, names)| {
@@ -130,7 +132,7 @@ fn infer_nested_request_fields(table: &Table, dialect: &mut Dialect) {
         field == Field::Function || (field == Field::Value && !shape.contains(&Field::Function))
     };
     let mut names = BTreeSet::new();
-    for cell in distinct_values(table, dialect, may_be_request) {
+    for cell in distinct_values_by_meaning(table, dialect, may_be_request) {
         let Some(map) = table.cells.as_full_value(cell).and_then(Value::as_map) else {
             continue;
         };
@@ -158,22 +160,22 @@ fn recognize_entry_type(table: &Table, cell: Cell) -> Option<Kind> {
 fn infer_types(table: &Table, dialect: &mut Dialect) {
     let word_with_kind =
         |cell: Cell| Some((table.cells.value(cell), recognize_entry_type(table, cell)?));
-    let words = distinct_values(table, dialect, |field, _| field == Field::Kind);
+    let words = distinct_values_by_meaning(table, dialect, |field, _| field == Field::Kind);
     let mut types: Vec<_> = words.into_iter().filter_map(word_with_kind).collect();
-    // A status can mark an invocation, unless the entry has a type or holds both an invocation and
-    // its completion.
+    // A status field can also mark an invocation, as in `"status": "started"`. If the file has a
+    // start time field, only words count, because a status of 0 is then a status code.
     if shape_meanings(table, dialect)
         .concat()
         .contains(&Field::Status)
     {
         let statuses =
-            distinct_values(table, dialect, |field, _| field == Field::Status).into_iter();
-        let has_single_entry_operations = shape_meanings(table, dialect)
+            distinct_values_by_meaning(table, dialect, |field, _| field == Field::Status)
+                .into_iter();
+        let has_start_field = shape_meanings(table, dialect)
             .concat()
             .contains(&Field::Start);
-        let statuses = statuses.filter(|status| {
-            !has_single_entry_operations || table.cells.as_name(*status).is_some()
-        });
+        let statuses =
+            statuses.filter(|status| !has_start_field || table.cells.as_name(*status).is_some());
         types.extend(
             statuses
                 .filter_map(word_with_kind)

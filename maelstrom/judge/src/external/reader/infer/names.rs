@@ -1,4 +1,5 @@
-//! The known field names. Any other name must be declared with `--field`.
+//! Recognizes the usual field names of history entries. The user must declare the meaning of any
+//! other name with `--field`.
 
 use crate::edn::look_up;
 use crate::external::reader::field::{Field, Rank, TIME_UNITS, split_words};
@@ -75,7 +76,7 @@ const COMMON_NAMES: [(Field, &str); 18] = [
     ),
 ];
 
-/// Names that are used only for arguments.
+/// Names of fields that hold only an operation's arguments, never its response.
 const ARGUMENT_NAMES: [(Field, &str); 3] = [
     (Field::Value, "arg args argument arguments input in params"),
     (
@@ -88,7 +89,8 @@ const ARGUMENT_NAMES: [(Field, &str); 3] = [
     ),
 ];
 
-/// Names that are used only if an entry has no better match.
+/// Names that often mean something else. Such a field gets the listed meaning only if no other
+/// field of the entry has that meaning.
 const FALLBACK_NAMES: [(Field, &str); 2] = [
     (Field::Process, "pid opid operationid requestid reqid"),
     (Field::Value, "data payload body ops operations"),
@@ -146,8 +148,8 @@ fn classify_identifier(words: &[String]) -> Option<Field> {
     }
 }
 
-/// Classifies the name of a time field. A unit must be a separate word, as in `end_ms`, `tsMs` and
-/// `time (ms)`.
+/// Classifies the name of a time field. A unit is recognized only as a separate, last word, as in
+/// `end_ms`, `tsMs` and `time (ms)`.
 fn classify_time(mut words: Vec<String>) -> Option<Field> {
     let full_name = words.concat();
     let has_unit = look_up(&TIME_UNITS, words.last()?).is_some();

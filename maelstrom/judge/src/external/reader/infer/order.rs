@@ -1,19 +1,20 @@
-//! Infers how the entries are ordered: by index, by time, or by position in the file.
+//! Infers what gives the chronological order of a history's entries: their indices, their times, or
+//! their positions in the file.
 
 use std::collections::BTreeSet;
 
 use foldhash::HashMap;
 
 use crate::external::reader::apply::order::{sort_by_index, sort_by_time};
-use crate::external::reader::choice::option;
+use crate::external::reader::cli_option::option;
 use crate::external::reader::dialect::Order;
 use crate::external::reader::pairs::pairs;
 use crate::external::reader::{Entry, NO_INDEX, Transcript};
 
 impl Transcript {
     /// Decides whether to order the entries by index. Indices that repeat are per-client counters,
-    /// and cannot be used. Indices are also useless if each entry holds both an invocation and its
-    /// completion, because they do not show which operations overlap.
+    /// and cannot be used. Neither can the indices of a file with one entry per operation, because
+    /// they do not show which operations overlap.
     pub(in crate::external) fn infer_order_by_index(&mut self) {
         if self.dialect.order().is_some() || self.has_single_entry_operations || !self.has_indices()
         {
@@ -38,8 +39,8 @@ impl Transcript {
         }
     }
 
-    /// Decides whether to order the entries by time, if no order is set yet. The clients must
-    /// already be numbered.
+    /// Decides whether to order the entries by time, if no order is set yet. Also records a fatal
+    /// problem if the times seem to be in an unrecognized field. `assign_processes` must have run.
     pub(in crate::external) fn infer_order_by_time(&mut self) {
         let is_order_unset = self.dialect.order().is_none();
         self.fatal_problem = (self.missing_start_or_end_hint())
@@ -47,7 +48,7 @@ impl Transcript {
         if self.has_single_entry_operations {
             return self.dialect.infer_order(Order::Time, false);
         }
-        if self.dialect.is_order_declared() || self.is_in_time_order() {
+        if self.dialect.is_order_declared() || self.is_sorted_by_time_or_untimed() {
             return self.dialect.infer_order(Order::File, false);
         }
         let is_concatenated = is_concatenated(&self.entries);
@@ -81,8 +82,9 @@ impl Transcript {
         ));
     }
 
-    /// Returns whether the file is already in time order, or has client entries without a time.
-    fn is_in_time_order(&self) -> bool {
+    /// Returns whether the clients' entries are already in time order, or cannot be sorted because
+    /// some have no time.
+    fn is_sorted_by_time_or_untimed(&self) -> bool {
         let client_entries = || self.entries.iter().filter(|entry| entry.client().is_some());
         client_entries().is_sorted_by_key(|entry| entry.timestamp)
             || client_entries().any(|entry| entry.timestamp.is_none())

@@ -1,4 +1,7 @@
-//! Infers outcomes from the answer, status, flag and error fields.
+//! Infers the outcome of each operation from its answer, status, flag and error fields.
+//!
+//! The *answer field* is a field such as `result`, which holds the response. The *function* of an
+//! operation is its name, such as `read`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,13 +30,14 @@ struct ResultFieldSummary {
 #[derive(Clone, Debug)]
 struct StatusField {
     answers: ResponseClassifier,
-    /// The functions that set this field at least once. For any other function, a `nil` status is
-    /// ignored.
+    /// The functions whose outcome this field determines: those that set it at least once, and
+    /// compare-and-set. For any other function, the field is always `nil`, and is ignored.
     functions: BTreeSet<u32>,
 }
 
 impl Transcript {
     /// Marks the answer field as a status for each function whose result is already in `value`.
+    /// `counterparts` gives the position of each completion's invocation.
     pub(in crate::external) fn infer_statuses_in_answers(&mut self, counterparts: &[u32]) {
         let mut summaries: BTreeMap<u32, ResultFieldSummary> = BTreeMap::new();
         let mut is_status_word_cache: HashMap<Cell, bool> = HashMap::default();
@@ -79,8 +83,9 @@ impl Transcript {
         }
     }
 
-    /// Returns the meaning of every value of a status, flag or error field. Also adds the inferred
-    /// meanings to the dialect's command-line options, and records the first unrecognized word.
+    /// Returns the outcome that each value of a status, flag or error field indicates (its
+    /// *signal*). Also records the command-line options that reproduce these inferences, and a hint
+    /// about the first unrecognized word.
     pub(in crate::external) fn infer_signals(&mut self) -> OutcomeSignals {
         let (statuses, conditional_function_ids) =
             (self.collect_status_fields(), self.conditional_functions());
@@ -124,10 +129,10 @@ impl Transcript {
                 signals.set(entry, field, signal);
             }
         }
-        let word = self.find_in_signals(&signals, |entry_signals| {
+        let word = self.find_unrecognized_value(&signals, |entry_signals| {
             OutcomeSignal::unknown_word(entry_signals.iter().cloned())
         });
-        let error = self.find_in_signals(&signals, |entry_signals| {
+        let error = self.find_unrecognized_value(&signals, |entry_signals| {
             OutcomeSignal::unknown_error(entry_signals.iter().cloned())
         });
         self.notes
@@ -146,9 +151,9 @@ impl Transcript {
         signals
     }
 
-    /// Returns the first value that `find` selects from the flags and errors of a completion.
-    /// Returns `None` immediately if all words are known.
-    fn find_in_signals(
+    /// Calls `find` with the signals of each completion, and returns the first value that it finds.
+    /// `find` must search for unrecognized values, because it is not called if there are none.
+    fn find_unrecognized_value(
         &self,
         signals: &OutcomeSignals,
         find: impl Fn(&[(OutcomeSignal, Value)]) -> Option<Value>,

@@ -1,4 +1,4 @@
-//! Looks for possible meanings of unrecognized fields.
+//! Looks for possible meanings of the fields whose names the reader does not recognize.
 //!
 //! Most such fields are irrelevant. But a field that holds the times, the keys or the responses
 //! determines the verdict, so it must not be silently ignored.
@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use foldhash::HashSet;
 
 use crate::edn::Cell;
-use crate::external::reader::choice::option;
+use crate::external::reader::cli_option::option;
 use crate::external::reader::time::RawTime;
 use crate::external::reader::{Entry, Field, Transcript};
 use crate::history::Kind;
@@ -25,7 +25,8 @@ impl Transcript {
         names.filter(|name| seen.insert(*name)).collect()
     }
 
-    /// Returns the value of the additional field with this name.
+    /// Returns the value of the entry's field with this interned name, or `Cell::ABSENT` if the
+    /// entry has no such field. Only the fields that are stored outside of `Entry` are searched.
     pub(crate) fn field_value_by_name(&self, entry: &Entry, name: u32) -> Cell {
         let found = self.extra_fields(entry).find(|field| field.name == name);
         found.map_or(Cell::ABSENT, |field| field.value)
@@ -38,7 +39,7 @@ impl Transcript {
         for field in copy.extra.iter_mut().filter(|field| field.name == name) {
             field.field = meaning;
         }
-        // A second key field is combined with the first.
+        // If an entry already has a key, combine the new key field with it into a composite key.
         for entry in self.entries.iter().filter(|_| meaning == Field::Key) {
             if let Some(position) = self.field_position(entry, Field::Key) {
                 let parts = [
@@ -46,8 +47,8 @@ impl Transcript {
                     self.extra[position].value,
                 ];
                 let key = copy.cells.store_sequence(&parts, true);
-                let fields = copy.extra[entry.extra as usize..].iter_mut();
-                for field in fields.take_while(|field| field.first == entry.extra) {
+                let fields = copy.extra[entry.extra_start as usize..].iter_mut();
+                for field in fields.take_while(|field| field.entry_start == entry.extra_start) {
                     if field.field == Field::Key {
                         field.value = key;
                     }
@@ -71,7 +72,7 @@ impl Transcript {
         copy
     }
 
-    /// Parses an additional field as a time.
+    /// Parses the value of the field `name` as a time.
     fn parse_time_field(&self, entry: &Entry, name: u32) -> Option<f64> {
         RawTime::parse(self.field_value_by_name(entry, name), None, &self.cells)
             .map(RawTime::as_float)
@@ -101,7 +102,7 @@ impl Transcript {
             entries().map(move |entry| [start, end].map(|name| self.parse_time_field(entry, name)))
         };
         // Two fields look like a start and an end if no operation ends before it begins, and some
-        // operation begins after the first one has ended.
+        // operation begins after the file's first operation has ended.
         let are_start_and_end = |&[start, end]: &[u32; 2]| {
             times(start, end).all(|[start, end]| start.is_some() && (start <= end || end.is_none()))
                 && times(start, end).any(|[start, end]| start < end)
@@ -124,8 +125,9 @@ impl Transcript {
     }
 
     /// Returns a message if an unrecognized field may hold the time. A field is a candidate if it
-    /// holds numbers or dates that increase for each client, and the file is grouped by client or
-    /// by operation.
+    /// holds numbers or dates that increase for each client, and the file's order shows no
+    /// concurrency. That is the case if the file lists one client after another, or one operation
+    /// after another.
     pub(in crate::external) fn time_field_hint(&self) -> Option<String> {
         if !self.has_any_field(&[Field::Other])
             || self.entries.iter().any(|entry| !entry.timestamp.is_none())
@@ -156,7 +158,8 @@ impl Transcript {
             let does_time_advance = |client_entries: &&[&Entry]| {
                 time(&client_entries[0]) < client_entries.last().and_then(time)
             };
-            // Numbers that restart for each client are sequence numbers, not times.
+            // Numbers that start at the same value for every client are sequence numbers, not
+            // times.
             let have_different_starts = clients
                 .iter()
                 .any(|client_entries| time(&client_entries[0]) != time(&entries[0]));

@@ -28,8 +28,8 @@ const MAGIC_LENGTH: u64 = 8;
 /// schedules and node lists are far shorter.
 pub const MAX_TEXT_BYTES: usize = 16 << 20;
 
-/// The maximum number of gzip layers. A download can add a second layer. The limit prevents an endless
-/// loop on a file that decompresses to itself.
+/// The maximum number of gzip layers. A gzipped file can be gzipped again when it is downloaded.
+/// The limit prevents an endless loop on a file that decompresses to itself.
 const MAX_GZIP_LAYERS: usize = 3;
 
 /// The number of bytes of UTF-16 that are decoded at a time.
@@ -66,17 +66,20 @@ pub(in crate::external) fn decoding_reader<'a>(
     decode(Box::new(input), MAX_GZIP_LAYERS)
 }
 
-fn decode<'a>(mut input: Box<dyn Read + 'a>, gzip_layers: usize) -> Result<Box<dyn Read + 'a>> {
+fn decode<'a>(
+    mut input: Box<dyn Read + 'a>,
+    remaining_gzip_layers: usize,
+) -> Result<Box<dyn Read + 'a>> {
     let mut header = Vec::new();
     input.by_ref().take(MAGIC_LENGTH).read_to_end(&mut header)?;
     if header.starts_with(&[0x1f, 0x8b]) {
         ensure!(
-            gzip_layers > 0,
+            remaining_gzip_layers > 0,
             "the file is gzipped more than {MAX_GZIP_LAYERS} times"
         );
         let compressed_stream: Box<dyn Read + 'a> = Box::new(Cursor::new(header).chain(input));
         let inner = GzipDecoder(flate2::read::MultiGzDecoder::new(compressed_stream));
-        return decode(Box::new(inner), gzip_layers - 1);
+        return decode(Box::new(inner), remaining_gzip_layers - 1);
     }
     let compression_format = UNSUPPORTED_COMPRESSION_FORMATS
         .iter()
@@ -156,8 +159,8 @@ impl<R: Read> Read for GzipDecoder<R> {
     }
 }
 
-/// Returns the error for bytes that are not valid UTF-8. `lines_before` is the number of lines that
-/// precede them.
+/// Returns the error for bytes that are not valid UTF-8. `lines_before` is the number of lines in
+/// the file before `bytes`.
 pub(super) fn invalid_utf8_error(bytes: &[u8], error: Utf8Error, lines_before: u32) -> Error {
     let valid_length = error.valid_up_to();
     let is_text = |byte: &u8| *byte >= b' ' || byte.is_ascii_whitespace();

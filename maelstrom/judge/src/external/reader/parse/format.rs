@@ -1,4 +1,4 @@
-//! Detects whether a text is EDN, JSON, or not a history.
+//! Detects whether a text is a history in EDN, a history in JSON, or not a history at all.
 
 use anyhow::{Error, Result, anyhow};
 
@@ -47,7 +47,8 @@ pub(super) fn detect(text: &str) -> Result<(Notation, usize)> {
 fn detect_map_notation(map: &str) -> Notation {
     let key = map[1..].trim_start().strip_prefix('"');
     let after_key = key.and_then(|key| Some(key.split_once('"')?.1));
-    // In EDN, a colon belongs to the keyword that follows it: {"type" :invoke}.
+    // A colon after a string key usually means JSON. But in `{"type" :invoke}`, the colon follows a
+    // space and starts a keyword, so that map is EDN.
     let colon = after_key.and_then(|rest| Some((rest, rest.trim_start().strip_prefix(':')?)));
     match colon {
         Some((rest, value)) if rest.starts_with(':') || !value.starts_with(char::is_alphabetic) => {
@@ -57,7 +58,7 @@ fn detect_map_notation(map: &str) -> Notation {
     }
 }
 
-/// Returns the `jq` path to a list of entries that is nested in a value, such as `.history[]`.
+/// Searches `value` for nested history entries, and returns their `jq` path, such as `.history[]`.
 pub(in crate::external) fn path_to_entries(value: &Value) -> Option<String> {
     if let Some(items) = value.as_seq() {
         return Some(format!("[]{}", path_to_entries(items.first()?)?));

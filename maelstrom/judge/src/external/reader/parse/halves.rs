@@ -26,7 +26,8 @@ const STACK_BYTES: usize = 64 << 20;
 ///
 /// Returns `None` if the file must be parsed sequentially instead. That happens if the file is too
 /// small, compressed or not in UTF-8, or if no line near the middle begins with an entry. It also
-/// happens on a syntax error, which the sequential parser then reports.
+/// happens if the file begins with prose, wraps its entries in an outer map, or has a syntax error.
+/// The sequential parser then reports any error.
 pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Result<Option<Table>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
@@ -49,7 +50,7 @@ pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Res
         (first, second.map(|second| second.join()))
     });
     // Both halves must parse, and the split must not fall inside a wrapper such as
-    // `{"events": […]}`.
+    // `{"events": […]}`. The `false` means that the first half does not end inside a wrapper.
     let (Ok((mut table, (end, false))), Ok(Ok(Ok((rest, _))))) = (first, second) else {
         return Ok(None);
     };
@@ -57,7 +58,8 @@ pub(in crate::external) fn parse_in_parallel(path: &Path, min_bytes: u64) -> Res
     Ok(Some(table))
 }
 
-/// Returns the position of the first line after `offset` that begins with a map.
+/// Returns the byte offset of the first line after `offset` that begins with a map, or `None` if
+/// there is none within `SPLIT_SEARCH_BYTES`.
 fn find_entry_after(path: &Path, offset: u64) -> Result<Option<u64>> {
     let mut file = File::open(path)?;
     file.seek(SeekFrom::Start(offset))?;

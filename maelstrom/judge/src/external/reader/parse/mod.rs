@@ -11,13 +11,14 @@ use foldhash::{HashMap, HashSet};
 
 use crate::edn::{Cell, Cells};
 
-/// The number of rows in a block. Each block is freed as soon as its rows have been converted to
-/// entries, so a table adds little to peak memory use.
+/// The number of rows in a block. The reader's last stage frees each block as soon as it has
+/// converted the block's rows, so a table adds little to peak memory use.
 const BLOCK_ROWS: usize = 1 << 16;
 
 /// The top-level EDN maps or JSON objects of a file, one per row, in file order.
 #[derive(Debug, Default)]
 pub(in crate::external) struct Table {
+    /// The storage for all values and interned names. A `Cell` is a compact handle for one value.
     pub cells: Cells,
     /// The distinct row shapes. A shape is a list of interned field names. Most files have one or
     /// two shapes.
@@ -25,7 +26,7 @@ pub(in crate::external) struct Table {
     shape_indices: HashMap<Vec<u32>, u32>,
     pub blocks: Vec<Block>,
     pub is_json: bool,
-    /// The number of lines of prose before the first map.
+    /// The number of lines before the first map that were skipped as prose, such as a title.
     pub title_lines: u32,
 }
 
@@ -34,6 +35,7 @@ pub(in crate::external) struct Table {
 pub(in crate::external) struct Block {
     /// The line number and the shape index of each row.
     rows: Vec<(u32, u32)>,
+    /// The values of all rows, concatenated.
     values: Vec<Cell>,
 }
 
@@ -41,6 +43,7 @@ pub(in crate::external) struct Block {
 #[derive(Clone, Copy)]
 pub(in crate::external) struct Row<'t> {
     pub line: u32,
+    /// The index of the row's field names in `Table::shapes`.
     pub shape: usize,
     /// The value of each field of the shape.
     pub values: &'t [Cell],

@@ -1,10 +1,11 @@
-//! Scans EDN or JSON text into the fields of entries.
+//! Scans EDN or JSON text into history entries. An entry is a map, and the scanner returns the
+//! names and values of its fields.
 //!
 //! The entries of a file usually have the same fields in the same order. The scanner therefore
 //! first tries the name that the previous entry had at the same position.
 //!
-//! The scanner interprets a name only to distinguish an entry from a document that contains a list
-//! of entries.
+//! The scanner interprets a name only to distinguish an entry from a wrapper *document*: an outer
+//! map that contains a list of entries.
 
 use foldhash::HashMap;
 
@@ -12,14 +13,15 @@ use crate::edn::{Cell, Cells, Notation, ParseError, Reader, TextPosition};
 use crate::external::reader::field::{Field, Rank};
 use crate::external::reader::infer::names::classify_field_name;
 
-/// The names of fields, and their order in the latest entry.
+/// A cache of the field names seen so far, and of their order in the most recent entry.
 #[derive(Debug, Default)]
 pub(super) struct FieldNameCache {
     by_cell: HashMap<Cell, FieldName>,
-    /// For each position in an entry, the field that was last seen there, and the raw text from the end
-    /// of the previous value to the start of this field's value.
+    /// For the first, second and each further field of an entry: the raw text that last preceded
+    /// the field's value, and the name in that text. The text starts at the end of the previous
+    /// value.
     by_position: Vec<(Vec<u8>, FieldName)>,
-    /// The names inside the field `edn`, which holds a nested entry.
+    /// A separate cache for the field `edn`, in which Eddy's JSON repeats the whole entry as EDN.
     edn_names: Option<Box<FieldNameCache>>,
 }
 
@@ -30,7 +32,7 @@ const MAX_CACHED_FIELDS: usize = 256;
 #[derive(Clone, Copy, Debug)]
 struct FieldName {
     /// The interned name.
-    text: u32,
+    interned: u32,
     /// The usual meaning of this name.
     default_meaning: (Field, Rank),
 }
@@ -66,10 +68,10 @@ impl<'t> Scanner<'t> {
     pub fn new(
         text: &'t str,
         notation: Notation,
-        (place, is_in_document): Position,
+        (text_position, is_in_document): Position,
     ) -> Scanner<'t> {
         Scanner {
-            reader: Reader::new(text, notation, place),
+            reader: Reader::new(text, notation, text_position),
             is_in_document,
         }
     }
@@ -79,7 +81,8 @@ impl<'t> Scanner<'t> {
     }
 
     /// Skips the text between entries: enclosing brackets, comments, record tags, and Markdown code
-    /// fences that were copied from a README or a chat. Returns the next byte.
+    /// fences that were copied from a README or a chat. Returns the first byte after the skipped
+    /// text, or `None` at the end of the text.
     pub fn skip_to_next_entry(&mut self) -> Result<Option<u8>, ParseError> {
         while let Some(byte) = self.reader.next_token()? {
             if byte == b'{' {
@@ -165,17 +168,17 @@ impl<'t> Scanner<'t> {
             if field == Field::Edn {
                 edn = value;
             } else {
-                fields.names.push(field_name.text);
+                fields.names.push(field_name.interned);
                 fields.values.push(value);
             }
         }
         // Eddy's JSON also contains each entry as EDN, which takes precedence.
         if let Some(edn) = cells.as_name(edn).map(str::to_owned) {
-            let place = TextPosition {
+            let text_position = TextPosition {
                 byte_offset: 0,
                 ..start
             };
-            let mut scanner = Scanner::new(&edn, Notation::Edn, (place, false));
+            let mut scanner = Scanner::new(&edn, Notation::Edn, (text_position, false));
             let entry = scanner.read_entry(cells, names.edn_names.get_or_insert_default(), fields);
             entry.map_err(|error| ParseError {
                 offset: start.byte_offset,
@@ -187,7 +190,7 @@ impl<'t> Scanner<'t> {
 
     /// If the field's value is a list of entries, advances into the list and returns `true`.
     fn try_enter_list(&mut self, field: Field) -> Result<bool, ParseError> {
-        let saved_place = self.reader.position;
+        let saved_position = self.reader.position;
         if matches!(self.reader.next_token()?, Some(b'[' | b'(')) {
             self.reader.position.byte_offset += 1;
             while self.reader.next_token()? == Some(b'#') {
@@ -197,17 +200,17 @@ impl<'t> Scanner<'t> {
                 return Ok(true);
             }
         }
-        self.reader.position = saved_place;
+        self.reader.position = saved_position;
         Ok(false)
     }
 
-    /// Returns whether the next map is an entry, rather than a transaction step or a bank account.
-    /// If the enclosing field has no known meaning, any function, type or value field in the map is
-    /// sufficient evidence.
+    /// Returns whether the next map is an entry, rather than part of an operation's value, such as
+    /// a micro-operation or a bank account. A process, time or index field always marks an entry. A
+    /// function, type or value field does so only if the enclosing field has no known meaning.
     fn is_entry(&mut self, is_in_unknown_field: bool) -> Result<bool, ParseError> {
-        let (saved_place, mut cells) = (self.reader.position, Cells::default());
+        let (saved_position, mut cells) = (self.reader.position, Cells::default());
         let map = self.reader.read_value(&mut cells)?;
-        self.reader.position = saved_place;
+        self.reader.position = saved_position;
         let map = cells.value(map);
         let names = map.as_map().into_iter().flatten();
         let mut fields = names.filter_map(|(name, _)| Some(classify_field_name(name.as_name()?).0));
@@ -254,7 +257,7 @@ impl<'t> Scanner<'t> {
             let name = cells.value(value).words();
             let name = name.trim().trim_start_matches(':');
             FieldName {
-                text: cells.intern_text(name),
+                interned: cells.intern_text(name),
                 default_meaning: classify_field_name(name),
             }
         });

@@ -1,4 +1,4 @@
-//! Parses a file in chunks, so that its whole text is never in memory.
+//! Parses a history file in chunks, so that the whole text never has to be in memory at once.
 
 use std::fs::File;
 use std::io::Read;
@@ -27,7 +27,7 @@ pub(in crate::external) fn parse_file(path: &Path) -> Result<Table> {
     }
 }
 
-/// Parses UTF-8 text. Detects the notation if `notation` is `None`.
+/// Parses UTF-8 text. Detects the notation (EDN or JSON) if `notation` is `None`.
 pub(in crate::external) fn parse(
     notation: Option<Notation>,
     source: &mut dyn Read,
@@ -62,7 +62,8 @@ impl ChunkBuffer {
         Ok(chunks)
     }
 
-    /// Reads another chunk. For a large entry, this doubles the buffer.
+    /// Reads another chunk. If an unfinished entry in the buffer is already larger than a chunk,
+    /// reads enough to double the buffer instead.
     fn read_more(&mut self, source: &mut dyn Read) -> Result<()> {
         let read_size = self.bytes.len().min(MAX_ENTRY_BYTES - self.bytes.len());
         let read_size = read_size.max(CHUNK_BYTES);
@@ -72,7 +73,8 @@ impl ChunkBuffer {
         Ok(())
     }
 
-    /// Returns the buffered text, without an incomplete character at its end.
+    /// Returns the buffered text, without an incomplete character at its end. `lines_before` is the
+    /// number of lines before the buffer, for error messages.
     pub fn text(&self, lines_before: u32) -> Result<&str> {
         match std::str::from_utf8(&self.bytes) {
             Ok(text) => Ok(text),
@@ -88,7 +90,8 @@ impl ChunkBuffer {
         }
     }
 
-    /// Parses all entries in file order, and returns them with the position of the end of the text.
+    /// Parses all entries in file order, and returns them with the scanner's position at the end of
+    /// the text. `start` is the byte offset at which parsing begins.
     pub fn parse_entries(
         mut self,
         source: &mut dyn Read,
@@ -104,9 +107,10 @@ impl ChunkBuffer {
         position.0.byte_offset = start;
         position.0.line += encoding::count_line_endings(&self.bytes[..start]);
         loop {
-            let (place, _) = position;
-            let lines_before =
-                place.line - 1 - encoding::count_line_endings(&self.bytes[..place.byte_offset]);
+            let (text_position, _) = position;
+            let lines_before = text_position.line
+                - 1
+                - encoding::count_line_endings(&self.bytes[..text_position.byte_offset]);
             let text = self.text(lines_before)?;
             let mut scanner = Scanner::new(text, notation, position);
             let end = loop {
@@ -118,30 +122,37 @@ impl ChunkBuffer {
                 table.push(fields.line, &fields.names, &fields.values);
                 position = scanner.position();
             };
-            let (place, _) = &mut position;
+            let (text_position, _) = &mut position;
             if self.is_at_eof {
                 let end = end.map_err(|parse_error| {
-                    let consumed = text.as_bytes().get(place.byte_offset..parse_error.offset);
-                    let line =
-                        place.line + encoding::count_line_endings(consumed.unwrap_or_default());
+                    let consumed = text
+                        .as_bytes()
+                        .get(text_position.byte_offset..parse_error.offset);
+                    let line = text_position.line
+                        + encoding::count_line_endings(consumed.unwrap_or_default());
                     error_at_line(line, parse_error.message)
                 })?;
                 return Ok((table, end));
             }
-            // Keep the unparsed text, because its entry may continue in the next chunk.
-            self.bytes.drain(..place.byte_offset);
-            place.byte_offset = 0;
+            // Drop the parsed text. The rest may be the start of an entry that continues in the
+            // next chunk.
+            self.bytes.drain(..text_position.byte_offset);
+            text_position.byte_offset = 0;
             if self.bytes.len() >= MAX_ENTRY_BYTES {
-                return Err(entry_too_long_error(&self.bytes, place.line, end.err()));
+                return Err(entry_too_long_error(
+                    &self.bytes,
+                    text_position.line,
+                    end.err(),
+                ));
             }
             self.read_more(source)?;
         }
     }
 }
 
-/// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. The reader cannot
-/// distinguish this case from a syntax error in a long file, so the message includes the parser's
-/// error.
+/// Returns the error for an entry that has not ended after [`MAX_ENTRY_BYTES`]. A syntax error in a
+/// long file looks the same, because the parser retries with more text after any error. The message
+/// therefore includes the parser's error.
 fn entry_too_long_error(bytes: &[u8], line: u32, parse_error: Option<ParseError>) -> anyhow::Error {
     let leading_whitespace_len = bytes.len() - bytes.trim_ascii_start().len();
     let limit_mib = MAX_ENTRY_BYTES >> 20;

@@ -8,6 +8,8 @@ use crate::check::Verdict;
 use crate::external::models::Options;
 use crate::history::Kind;
 
+/// The possible results of a read. The last three have a negative balance, a different total and an
+/// additional account, respectively.
 const BALANCES: [&[i64]; 7] = [
     &[5, 5],
     &[4, 6],
@@ -18,7 +20,8 @@ const BALANCES: [&[i64]; 7] = [
     &[5, 5, 0],
 ];
 
-/// Generates a case in which the odd-numbered operations are reads.
+/// Generates a history of alternating transfers and reads, and computes its expected verdict. There
+/// is one bank, whose key is 20.
 pub(super) fn case(_: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> Case {
     let spans = spans(rng, 6);
     let balances: Vec<&[i64]> = spans

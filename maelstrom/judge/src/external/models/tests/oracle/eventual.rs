@@ -1,4 +1,5 @@
 //! The brute-force oracles for eventually consistent counters and sets. They check the final reads.
+//! A `Step` is one operation, and a history has at most two objects, with the keys 0 and 1.
 
 use super::objects::Step;
 use super::{Span, exists_execution};
@@ -22,7 +23,7 @@ fn result_of(read: &Step) -> &[i64] {
     read.result.as_deref().unwrap()
 }
 
-/// Returns the reads that began after the counter's last update.
+/// Returns the final reads: those that began after all updates of the counter had ended.
 pub(super) fn final_reads(steps: &[Step], key: usize) -> impl Iterator<Item = &Step> {
     reads(steps, key)
         .filter(move |read| updates(steps, key).all(|update| update.span.end < read.span.start))
@@ -84,8 +85,8 @@ pub(super) fn set_verdict(steps: &[Step]) -> Verdict {
     Verdict::from_valid((0..2).all(is_valid_for_key))
 }
 
-/// Returns whether the history has a successful read of the set. For eventual consistency, the last
-/// read must also be nonempty.
+/// Returns whether the history has enough reads of the set to require a definite verdict. That
+/// takes a successful read. For eventual consistency, the last read must also be nonempty.
 pub(super) fn is_set_tested(steps: &[Step], key: usize, is_eventual: bool) -> bool {
     let last = reads(steps, key).last();
     last.is_some_and(|read| !is_eventual || !result_of(read).is_empty())

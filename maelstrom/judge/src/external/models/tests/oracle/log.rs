@@ -29,6 +29,7 @@ struct Operation {
 struct Assignment {
     /// The logs with the keys `0..key_count` are assigned.
     key_count: usize,
+    /// Whether the consumer restarts at the beginning of each log.
     rewinds: bool,
 }
 
@@ -114,6 +115,8 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
             polled_records: None,
             assignment: None,
         };
+        // Action 0 assigns, 1 to 4 poll, 5 polls and sends, and 6 to 9 send. Process 3 makes the
+        // final poll.
         let action = if span.process == 3 {
             1
         } else {
@@ -167,7 +170,8 @@ fn generate(rng: &mut ChaCha8Rng) -> Vec<Operation> {
     operations
 }
 
-/// The operations in invocation order, and every record that a client saw.
+/// The operations in invocation order, and every record that a client saw, in a poll or in the
+/// acknowledgment of a send.
 struct Logs<'a> {
     operations: &'a [Operation],
     seen_records: Vec<Record>,
@@ -259,7 +263,8 @@ impl Logs<'_> {
         true
     }
 
-    /// Returns whether each acknowledged message appears in some poll.
+    /// Returns whether each record that a client saw appears in some poll. This matters for the
+    /// records of acknowledged sends.
     fn are_all_messages_delivered(&self) -> bool {
         let polled_records = || self.operations.iter().flat_map(Operation::records);
         self.seen_records
@@ -267,9 +272,9 @@ impl Logs<'_> {
             .all(|record| polled_records().any(|polled_record| polled_record == *record))
     }
 
-    /// Returns whether a process has polled past every message that was sent before the process's
-    /// last `assign` operation. This is required only if that operation rewound the logs and the
-    /// process ends with three empty polls.
+    /// Checks a process whose last `assign` operation rewound the logs, and which ends with three
+    /// empty polls. Returns whether it has polled past every message that was sent before that
+    /// `assign`. Returns true for any other process.
     fn has_caught_up(&self, process: usize) -> bool {
         let own_operations = Vec::from_iter(
             self.operations

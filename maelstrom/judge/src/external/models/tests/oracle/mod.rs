@@ -1,9 +1,9 @@
 //! Compares the checkers with brute-force oracles on small random histories. Each oracle is a
 //! direct translation of a model's definition.
 //!
-//! Every model in the catalog is run with every consistency model and every option that it accepts.
-//! `ORACLE_CASES` sets the number of additional random histories per model. Every case has its own
-//! seed, which is printed on failure.
+//! Every data model, such as `queue`, is run once with every consistency model and every option
+//! that it accepts. Further cases use random options, and the environment variable `ORACLE_CASES`
+//! sets their number per data model. Every case has its own seed, which is printed on failure.
 
 mod bank;
 mod eventual;
@@ -69,8 +69,8 @@ fn spans(rng: &mut ChaCha8Rng, max_count: usize) -> Vec<Span> {
     spans
 }
 
-/// Returns a history in EDN. The closure `fields` formats the `:f` and `:value` fields of an
-/// operation's invocation or completion.
+/// Returns a history in EDN. The closure `fields` receives an operation's index and an entry type,
+/// and formats the `:f` and `:value` fields of that entry.
 fn to_edn(spans: &[Span], fields: impl Fn(usize, Kind) -> String) -> String {
     let mut lines = BTreeMap::new();
     for (operation, span) in spans.iter().enumerate() {
@@ -146,11 +146,12 @@ fn respects(order: &[usize], precedes: impl Fn(usize, usize) -> bool) -> bool {
 struct Case {
     text: String,
     verdict: Verdict,
-    /// Whether the documentation also allows an unknown verdict.
+    /// Whether the checker may also return an unknown verdict for this history, as Eddy's
+    /// documentation allows in some cases.
     may_be_unknown: bool,
 }
 
-/// Generates a history for a model and its options.
+/// Generates a history for a model and its options, and computes the expected verdict.
 type Oracle = fn(&str, &Options<'_>, &mut ChaCha8Rng) -> Case;
 
 fn oracle(model: &str) -> Oracle {

@@ -1,5 +1,5 @@
 //! The oracle for linearizability, sequential consistency and serializability of objects. It tries
-//! every order of the operations.
+//! every order of the operations. A history has at most two objects, with the keys 0 and 1.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -34,6 +34,7 @@ pub(super) struct Step {
     pub span: Span,
     pub f: &'static str,
     pub key: usize,
+    /// `[from, to]` for a compare-and-set. For other functions, both elements hold the argument.
     pub argument: [i64; 2],
     /// The result, in which the empty list represents `nil`. `None` matches any result.
     pub result: Option<Vec<i64>>,
@@ -71,6 +72,8 @@ fn apply(model: &str, state: &[i64], step: &Step) -> Vec<(Vec<i64>, Vec<i64>)> {
     }
 }
 
+/// Returns whether the steps can produce their results in this order, starting from `states`, the
+/// states of the two objects.
 fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
     let Some((step, rest)) = steps.split_first() else {
         return true;
@@ -91,7 +94,7 @@ fn can_run(model: &str, states: &[Vec<i64>; 2], steps: &[&Step]) -> bool {
 struct ConfiguredModel<'a> {
     model: &'a str,
     options: &'a Options<'a>,
-    /// The initial state.
+    /// The initial state of each object.
     initial_state: Vec<i64>,
 }
 
@@ -109,7 +112,8 @@ impl ConfiguredModel<'_> {
         )
     }
 
-    /// Generates operations that take effect in an order that may violate real time. Some effects are lost.
+    /// Generates the operations of a faulty server. They take effect in an order that may violate
+    /// real time, and some effects are lost.
     fn generate(&self, has_unique_values: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
         let spans = spans(rng, if self.model.ends_with("queue") { 4 } else { 5 });
         let has_keys = self.options.keys != Some(Keys::None) && rng.random_bool(0.5);
@@ -162,7 +166,7 @@ impl ConfiguredModel<'_> {
         operations
     }
 
-    /// Returns the value of an entry, without its key.
+    /// Formats the `:value` of an operation's invocation or completion, without the key.
     fn format_value(&self, step: &Step, kind: Kind) -> String {
         let result = step.result.as_deref().filter(|_| kind == Kind::Ok);
         let [value, to] = step.argument;
@@ -280,6 +284,7 @@ impl ConfiguredModel<'_> {
         }
     }
 
+    /// Returns the expected verdict under the consistency model `name`.
     fn verdict(&self, name: &str, steps: &[Step]) -> Verdict {
         let OrderConstraint { precedes, is_exact } = OrderConstraint::for_model(name);
         match self.model {
@@ -297,10 +302,11 @@ impl ConfiguredModel<'_> {
     }
 }
 
-/// A constraint on the order of operations that is sufficient for a consistency model.
+/// A constraint on the order of operations. If some legal order satisfies the constraint, the
+/// consistency model holds.
 struct OrderConstraint {
     precedes: fn(Span, Span) -> bool,
-    /// Whether the constraint is also necessary.
+    /// Whether the converse is also true: without such an order, the consistency model is violated.
     is_exact: bool,
 }
 
@@ -346,8 +352,8 @@ pub(super) fn case(model: &str, options: &Options<'_>, rng: &mut ChaCha8Rng) -> 
     if names.is_empty() {
         names.push("linearizable");
     }
-    // Transactional consistency models require unique values, so generate unique values if one of
-    // those models is checked.
+    // Under consistency models without an exact order constraint, registers are checked as
+    // transactions. That check requires unique values.
     let is_checked_as_transactions = configured_model.is_register()
         && names
             .iter()

@@ -1,4 +1,5 @@
-//! The combinations of consistency models and options that `eddy check` accepts for a model.
+//! The combinations of consistency models and options that `eddy check` accepts for a data model,
+//! such as `register` or `queue`.
 
 use std::sync::LazyLock;
 
@@ -16,8 +17,8 @@ pub(super) const INITIAL_VALUE: i64 = 9;
 /// Sets one option.
 type Setter = fn(&NamedModel, &mut Options<'static>);
 
-/// Every value of every option that can change a verdict. [`describe`] fails to compile if
-/// [`Options`] gains a field.
+/// One setter for each value of each option that can change a verdict. If [`Options`] gains a
+/// field, [`describe`] fails to compile, as a reminder to extend this list.
 const OPTION_SETTERS: [Setter; 13] = [
     |model, options| {
         options.initial = match model.name {
@@ -57,7 +58,8 @@ pub(super) fn describe(options: &Options<'_>) -> String {
         cas_returns,
         numbers_as_text,
         verdicts_only,
-        // `--strict` only turns verdicts into unknown, and the tests in module `forms` cover it.
+        // `--strict` has no setter. It only turns verdicts into unknown, and the tests in module
+        // `forms` cover it.
         strict: _,
         on_key: _,
         on_search: _,
@@ -88,7 +90,8 @@ pub(super) fn combinations(model: &NamedModel) -> Vec<Options<'static>> {
     combinations
 }
 
-/// Samples up to two consistency models and any number of options that the model accepts.
+/// Samples up to two consistency models and any number of options, keeping those that the data
+/// model `model` accepts.
 pub(super) fn sample(model: &NamedModel, rng: &mut ChaCha8Rng) -> Options<'static> {
     let mut options = Options::default();
     let mut apply_if_supported = |change: &dyn Fn(&mut Options<'static>)| {

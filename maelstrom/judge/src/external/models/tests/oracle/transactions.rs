@@ -14,7 +14,8 @@ use crate::edn::Value;
 use crate::external::models::Options;
 use crate::history::Kind;
 
-/// A read or a write. A register's value is a list of at most one element, and the initial value is the empty list.
+/// A micro-operation of a transaction: a read or a write. A register's value is a list of at most
+/// one element, and the initial value is the empty list.
 #[derive(Clone, Debug)]
 pub(super) struct Step {
     pub is_read: bool,
@@ -23,12 +24,16 @@ pub(super) struct Step {
 }
 
 pub(super) struct TxnHistory {
+    /// Whether the keys hold lists rather than registers.
     pub is_list: bool,
+    /// The process, time interval and outcome of each transaction.
     pub spans: Vec<Span>,
     pub steps: Vec<Vec<Step>>,
 }
 
-/// A read that observes the first `version_count` writers of its key, in commit order.
+/// A read that observes the writes of the first `version_count` transactions that write its key, in
+/// commit order. `txn` and `step` are the indices of the reading transaction and of the read within
+/// it.
 struct Read {
     txn: usize,
     step: usize,
@@ -129,7 +134,8 @@ impl TxnHistory {
             .filter(|(.., step)| step.is_read)
     }
 
-    /// Matches each read with an earlier committed version. Returns `None` if some read has no match.
+    /// Matches each read with a version of its key that was committed earlier in `order`. Returns
+    /// `None` if some read has no match.
     fn committed_reads(&self, order: &[usize]) -> Option<Vec<Read>> {
         let mut reads = Vec::new();
         for (txn, step, &Step { key, ref value, .. }) in self.reads() {
@@ -138,7 +144,8 @@ impl TxnHistory {
                 key,
             );
             let own_writes = self.written_values(txn, key, step);
-            // An append extends the latest version, which the transaction then sees.
+            // If the transaction has already written the key, its write came after all earlier
+            // versions, so the read must include them all.
             let min_versions = if own_writes.is_empty() {
                 0
             } else {
@@ -242,7 +249,9 @@ impl TxnHistory {
         let commit_order = Relation::from_predicate(order, |a, b| {
             order.iter().find(|txn| [a, b].contains(txn)) == Some(&a)
         });
-        // The dependencies that arise from the first `step_count` steps of each transaction.
+        // As in the literature, `wr`, `ww` and `rw` are the write-read, write-write and read-write
+        // dependencies, and `so` is the session order. `wr_until` and `ww_until` return only the
+        // dependencies that arise from the first `step_count` steps of each transaction.
         let wr_until = |step_count: usize| {
             Relation::from_predicate(order, |a, b| {
                 reads
@@ -256,14 +265,13 @@ impl TxnHistory {
             };
             Relation::from_predicate(order, |a, b| commit_order.contains(a, b) && conflict(a, b))
         };
-        // As in the literature, `wr`, `ww` and `rw` are the write-read, write-write and read-write
-        // dependencies, and `so` is the session order.
         let (wr, ww) = (wr_until(usize::MAX), ww_until(usize::MAX));
         let rw = Relation::from_predicate(order, |a, b| {
             reads
                 .iter()
                 .any(|read| read.txn == a && missed_writers(read).contains(&b))
         });
+        // Whether a read sees every writer that the relation `visible` relates to its transaction.
         let read_sees = |read: &Read, visible: Relation| {
             missed_writers(read)
                 .iter()
@@ -306,7 +314,8 @@ impl TxnHistory {
             "parallel-snapshot-isolation" | "consistent-view" | "forward-consistent-view" => {
                 all_reads_see(dependencies.transitive_closure())
             }
-            // Cerone and Gotsman: every cycle has two adjacent anti-dependencies.
+            // Snapshot isolation allows a cycle only if it has two adjacent `rw` dependencies
+            // (Cerone and Gotsman).
             "snapshot-isolation" => dependencies.optionally_compose(rw).is_acyclic(),
             "update-serializable" => order.iter().all(|&txn| {
                 let is_included = |other: usize| {

@@ -1,12 +1,13 @@
-//! Determines the type of an entry: invocation or completion.
+//! Determines the type (`Kind`) of a history entry: `invoke`, `ok`, `fail` or `info`.
 
 use super::{DraftEntry, Field, Transcript};
 use crate::edn::Cell;
 use crate::history::Kind;
 
 impl DraftEntry {
-    /// Removes the type field, and returns the type of the entry. Module
-    /// [`outcome`](super::super::outcome) later refines the type from the status fields.
+    /// Removes the type field, and returns the type of the entry, or `None` if no field gives a
+    /// type. Module [`outcome`](super::super::outcome) may later change `ok` to `fail` or `info`,
+    /// according to the status fields.
     pub(super) fn take_kind(
         &mut self,
         transcript: &mut Transcript,
@@ -16,7 +17,8 @@ impl DraftEntry {
             self.take_field(Field::Kind),
         );
         let entry_kind = match transcript.lookup_kind(cell) {
-            // A second type field may give the outcome of an operation that returned.
+            // `ok` may only mean that the operation returned. A second type field may then say
+            // `fail` or `info`, which takes precedence.
             Some(Kind::Ok) => self
                 .kind_from_other_type_fields(transcript)
                 .max(Some(Kind::Ok)),
@@ -36,7 +38,8 @@ impl DraftEntry {
         Ok(entry_kind)
     }
 
-    /// Returns the type that any additional type fields specify.
+    /// Returns the type that the remaining type fields specify. An entry can have several, such as
+    /// `event` and `state`.
     fn kind_from_other_type_fields(&self, transcript: &mut Transcript) -> Option<Kind> {
         let fields = self.fields.iter();
         let type_fields = fields.filter(|(resolved_field, cell)| {
@@ -51,8 +54,8 @@ impl DraftEntry {
     /// completion, unless the status means "invoked".
     fn kind_from_status(&self, transcript: &mut Transcript) -> Option<Kind> {
         let status = self.get(Field::Status);
-        // If the entry has a start time, a status of 0 is a status code, and does not mark an
-        // invocation.
+        // Some files mark an invocation with 0. But if the entry has a start time, a status of 0 is
+        // a status code.
         let is_code =
             transcript.cells.as_name(status).is_none() && !self.get(Field::Start).is_absent();
         match transcript.lookup_kind(status) {
@@ -64,7 +67,7 @@ impl DraftEntry {
 }
 
 impl Transcript {
-    /// Returns the entry type that a cell denotes. The results are cached.
+    /// Returns the entry type that a field's value denotes. The results are cached.
     fn lookup_kind(&mut self, cell: Cell) -> Option<Kind> {
         if let Some((_, kind)) = self
             .kind_cache

@@ -1,13 +1,14 @@
-//! Reads the times of an entry. An entry has either one timestamp, or both the start time and the
-//! end time of an operation.
+//! Reads the times of an entry. An invocation or a completion has one timestamp. A *single-entry
+//! operation* records a whole operation in one entry, and has both a start time and an end time.
 
 use super::{DraftEntry, Field, ResolvedField, Timestamp, Transcript};
 use crate::external::reader::time::RawTime;
 use crate::history::Kind;
 
 impl DraftEntry {
-    /// Returns whether the entry holds both an invocation and its completion, with their times. In a
-    /// file with invocations, a start or an end is ignored if the entry also has a `time`.
+    /// Returns whether the entry is a single-entry operation. `has_invocations` is true if the file
+    /// also has separate invocation entries. In such a file, an entry with a `time` field is never
+    /// a single-entry operation, even if it has a start or an end field.
     pub(super) fn is_single_entry_operation(
         &self,
         kind: Option<Kind>,

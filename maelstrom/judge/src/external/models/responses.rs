@@ -3,15 +3,18 @@
 //! A read may return `{"value": 5}`, `"5"`, `"not found"` or `"timeout"`, and an update may return
 //! `"OK"` or `"busy"`. Any of these could also be a stored value. A response is treated as a stored
 //! value if some client wrote that same value.
+//!
+//! The code and the command line call a response an *answer*. A *query* is a read, or a removal
+//! such as `dequeue`. A `Cell` is a compact handle for a value in the file.
 
 use std::borrow::Cow;
 
 use foldhash::{HashMap, HashSet};
 
 use super::canonical::{OperationSplitter, cas_arguments};
+use super::conventions::Conventions;
 use super::objects::PairedOperations;
 use super::operations::{Function, Role, truncate_for_display};
-use super::survey::Conventions;
 use super::wrapping::{field_with_meaning, inferred_field_options};
 use super::{CasReturns, Options};
 use crate::edn::{Cell, Value};
@@ -24,7 +27,8 @@ use crate::history::Kind;
 /// The meanings of the responses in a file.
 #[derive(Debug)]
 pub(super) struct ResponseMeanings {
-    /// The responses to each function that updates an object.
+    /// For each of the model's functions, a classifier of its responses. Responses to queries are
+    /// in `results` instead.
     pub answers: Vec<ResponseClassifier>,
     /// Maps each query response that is not a plain value to the value that it represents. The
     /// entry is `None` if that value is unknown.
@@ -36,8 +40,8 @@ pub(super) struct ResponseMeanings {
     pub cas_returns: Option<CasReturns>,
     /// Whether a `nil` response to a compare-and-set means that the register was empty.
     pub cas_may_return_nil: bool,
-    /// The command-line options that reproduce the inferred settings. The list is complete only
-    /// under [`Options::strict`].
+    /// The command-line options that reproduce the inferred settings. Some options are collected
+    /// only if [`Options::strict`] is set.
     pub cli_options: Vec<CliOption>,
     /// A message that asks the user to define the first unrecognized response, and suggests options
     /// for doing so.
@@ -47,7 +51,7 @@ pub(super) struct ResponseMeanings {
 /// The written values that could be mistaken for status messages.
 #[derive(Debug, Default)]
 struct WrittenValues {
-    /// All written values except positive integers.
+    /// All written values except positive integers, which are never taken for status messages.
     values: HashSet<Cell>,
     has_strings: bool,
     has_lists: bool,
@@ -327,7 +331,8 @@ impl ResponseMeanings {
                 function.is_removal(),
                 transcript,
             ) else {
-                // Exempt `get`, because a string store returns concatenations that no single client wrote.
+                // A response that no client wrote may be an error message. That does not apply to
+                // the `get` of a string store, which returns concatenations of written values.
                 let may_be_message = declared_kind.is_none() && function.name != "get";
                 if may_be_message && answer.as_name().and_then(mentioned_outcome).is_some() {
                     self.results.insert(cell, None);
@@ -397,8 +402,8 @@ impl ResponseMeanings {
         }
     }
 
-    /// Returns the value that a query response represents, or `None` if the response carries no
-    /// value.
+    /// Returns the value that a query response represents, which is `nil` if nothing was found.
+    /// Returns `None` if the response does not show the value, for example because it is an error.
     pub fn query_result(&self, answer: Cell) -> Option<Cell> {
         if self.results.is_empty() {
             Some(answer)
@@ -502,8 +507,9 @@ impl WrittenValues {
         }
     }
 
-    /// Parses strings as numbers if no client wrote a string. Data stores such as Redis return
-    /// everything as a string.
+    /// Parses a string, or a list of strings, as numbers, because data stores such as Redis return
+    /// everything as a string. This applies if the user asked for it, or if the file is JSON and no
+    /// client wrote a string or a list. Otherwise returns `None`.
     fn parse_numeric_strings(&self, answer: &Value, transcript: &Transcript) -> Option<Value> {
         let number = |text: &Value| Value::integer(text.as_str()?);
         match answer.as_seq() {

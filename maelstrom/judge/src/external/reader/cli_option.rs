@@ -13,10 +13,10 @@ use crate::edn::Value;
 pub(crate) struct CliOption {
     pub option: String,
     /// Whether the option was inferred, in which case `--strict` requires the user to pass it. This
-    /// is false if the user did pass it, or if Jepsen's format implies it.
+    /// is false if the user already passed the option, or if Jepsen's format implies it.
     pub is_inferred: bool,
-    /// The sort key for the command line. The order matters because, of two fields with the same
-    /// meaning, the first one wins.
+    /// The option's priority. Options with a higher rank come first on the command line, because
+    /// the earlier option wins if two `--field` options assign the same meaning.
     pub(super) rank: Rank,
 }
 
@@ -29,7 +29,8 @@ impl CliOption {
         }
     }
 
-    /// Returns the option that gives the field `name` the meaning `field`, with this rank.
+    /// Returns the `--field` option that assigns a meaning (`field`) to the field called `name`.
+    /// Returns `None` if `--field` cannot express that meaning.
     pub(super) fn for_field(name: &str, field: Field, rank: Rank) -> Option<CliOption> {
         let (meaning, _) = FIELD_MEANINGS
             .iter()
@@ -67,8 +68,9 @@ pub(crate) fn format_option_value(value: &Value) -> String {
     }
 }
 
-/// Returns the option that defines a response within a scope, such as `--answer cas:fail=null`. The
-/// scope is an operation or a field name. If the scope is empty, the option applies everywhere.
+/// Returns the option that defines the meaning of a server's response (an answer) within a scope,
+/// such as `--answer cas:fail=null`. The scope is an operation or a field name. If the scope is
+/// empty, the option applies everywhere.
 pub(crate) fn format_answer_option(scope: &str, answer_kind: AnswerKind, answer: &Value) -> String {
     let (meaning, _) = ANSWER_MEANINGS
         .iter()

@@ -1,8 +1,12 @@
-//! Scans a history file to infer the location of keys and the return value of increment operations.
+//! Infers the conventions of a history file: where operations record their keys, and what
+//! increments return.
 //!
 //! A single operation is often ambiguous: `[1 2]` can be a key and a value, or just a value. The
 //! file as a whole is rarely ambiguous. If reads are invoked with `nil`, there is one object, and
 //! if they are invoked with `[1 nil]`, there are several.
+//!
+//! The code calls a response an *answer*. A *query* is a read, or a removal such as `dequeue`. A
+//! *label* is a field such as `name` or `topic`, which may be the key.
 
 use super::objects::{OperationPair, PairedOperations};
 use super::operations::{Function, Role};
@@ -35,9 +39,10 @@ pub(super) enum ReturnedTotal {
     Before,
 }
 
-/// The shape of a value. The first two variants contain no payload.
+/// The shape of an argument or a response. Values of the first two shapes hold at most a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
+    /// `nil`, or no value.
     Nothing,
     /// `[key nil]` or `[key]`.
     OnlyKey,
@@ -77,12 +82,14 @@ impl Shape {
 pub(super) struct FunctionStats {
     arguments: ShapeCounts,
     answers: ShapeCounts,
-    /// The number of operations whose entry has a single value for both argument and response.
-    single_entry_count: usize,
+    /// The number of operations for which the file records only a response, because one entry with
+    /// one value holds the whole operation.
+    response_only_count: usize,
 }
 
 impl FunctionStats {
-    /// Returns whether the arguments are recorded only in completions.
+    /// Returns whether the arguments are recorded only in completions. That is assumed if no
+    /// invocation has more than a key, but some completion has a value.
     pub fn is_argument_in_completion(&self) -> bool {
         let [_, _, arguments @ ..] = self.arguments;
         let [_, answers @ ..] = self.answers;
@@ -107,7 +114,7 @@ impl Conventions {
         for pair in paired_operations.pairs(transcript) {
             let stats = &mut stats[pair.function];
             let is_value_a_response = pair.is_value_a_response(transcript);
-            stats.single_entry_count += usize::from(is_value_a_response);
+            stats.response_only_count += usize::from(is_value_a_response);
             let argument = if is_value_a_response {
                 Cell::NIL
             } else {
@@ -169,8 +176,8 @@ impl Conventions {
         } else {
             CliOption::not_inferred(keys)
         }];
-        // Omit `--keys none` if it is only the default, because passing it would stop an unrecognized field from being
-        // considered as the key.
+        // Omit `--keys none` if it is only the default. Passing it would also suppress the check
+        // for unrecognized fields that may be keys.
         cli_options
             .retain(|_| self.keys != Keys::None || has_nonstandard_keys || options.keys.is_some());
         let first = paired_operations.pairs(transcript).next();
@@ -201,7 +208,8 @@ impl Conventions {
         cli_options
     }
 
-    /// If operations have both a user-declared key field and a key inside their value, returns the field's contents.
+    /// If operations have both a user-declared key field and a key inside their value, returns the
+    /// field's contents. The two together form a composite key.
     pub fn outer_key(&self, pair: &OperationPair<'_>, transcript: &Transcript) -> Option<Cell> {
         if (self.keys, self.key_field) != (Keys::Value, Field::Key) {
             return None;
@@ -213,8 +221,8 @@ impl Conventions {
     }
 }
 
-/// Returns whether every operation has a field such as `name` or `topic`, and that field has at
-/// least two distinct values.
+/// Returns whether to use the labels as keys, and adds a note if so. Every operation must have a
+/// label, and there must be at least two distinct labels.
 fn are_labels_keys(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
@@ -280,14 +288,15 @@ fn infer_keys_in_values(
         {
             return Keys::None;
         }
-        // A query's argument would resolve the ambiguity, but it is not recorded if one entry holds
-        // both the invocation and the completion.
-        let are_single_entries = stats
+        // Updates and responses look like `[key value]`, but queries have no key. If the file
+        // records only the responses of queries, their keys are merely unrecorded, so assume keys.
+        // Otherwise assume one object whose values are pairs.
+        let are_queries_response_only = stats
             .iter()
-            .map(|stats| stats.single_entry_count)
+            .map(|stats| stats.response_only_count)
             .sum::<usize>()
             == queries_without_argument;
-        let (assumption, alternative) = if are_single_entries {
+        let (assumption, alternative) = if are_queries_response_only {
             ("as keys with values; if there is one object", "none")
         } else {
             ("as a whole; if they begin with a key", "value")
@@ -295,7 +304,7 @@ fn infer_keys_in_values(
         notes.push(format!(
             "values such as [1 2] were read {assumption}, use --keys {alternative}"
         ));
-        return if are_single_entries {
+        return if are_queries_response_only {
             Keys::Value
         } else {
             Keys::None
@@ -324,7 +333,7 @@ fn infer_keys_in_values(
 const ASSUMED_TOTALS_NOTE: &str = "the answers of increments were read as the sum; if they repeat the argument or only \
                                  acknowledge it, use --increments-return argument";
 
-/// Infers whether an increment returns the counter's old total, its new total, or neither.
+/// Infers whether an increment returns the counter's old total, its new total, or neither (`None`).
 fn infer_returned_total(
     transcript: &Transcript,
     paired_operations: &PairedOperations,
@@ -347,7 +356,8 @@ fn infer_returned_total(
     };
     // The number of increments with a numeric response.
     let mut answer_count = 0;
-    // Whether any response differs from its argument, and whether any is less than the amount added.
+    // Whether any response differs from its argument, and whether any is less than the initial
+    // value plus the amount added. Without subtractions, such a response can only be an old total.
     let (mut has_non_echo_answer, mut has_answer_below_delta) = (false, false);
     // If anything is subtracted, the total may drop below its initial value.
     let has_subtractions = pairs.clone().any(|pair| {
@@ -355,7 +365,8 @@ fn infer_returned_total(
         let is_negative = as_number(pair.invocation.value).is_some_and(i64::is_negative);
         function.role == Role::Increment && is_negative != (function.name == "subtract")
     });
-    // Whether the function has a name such as `incr`, which usually returns the total.
+    // Whether the file uses an alias such as `incr` instead of `add` or `subtract`. Functions with
+    // such names usually return the total.
     let mut has_incr_like_name = false;
     let (mut smallest_answer, mut largest_answer, mut largest_read) = (i64::MAX, 0, 0);
     let initial = options.initial.as_int().unwrap_or(0);
@@ -383,7 +394,7 @@ fn infer_returned_total(
         has_incr_like_name |= !recorded_name.eq_ignore_ascii_case(function.name);
         (smallest_answer, largest_answer) = (smallest_answer.min(sum), largest_answer.max(sum));
     }
-    let sum = if has_answer_below_delta && !has_subtractions {
+    let returned_total = if has_answer_below_delta && !has_subtractions {
         ReturnedTotal::Before
     } else {
         ReturnedTotal::After
@@ -409,8 +420,9 @@ fn infer_returned_total(
             );
             true
         }
-        // Jepsen's clients echo the argument. If some read returns more than every increment did,
-        // the increments' responses must be such echoes.
+        // Every response equals its argument, so it is probably an echo, as in Jepsen. Assume
+        // totals only if the function's name suggests them, and no read returned more than the
+        // largest response.
         None => {
             let returns_total = has_incr_like_name && largest_read <= largest_answer;
             notes.extend(
@@ -419,5 +431,5 @@ fn infer_returned_total(
             returns_total
         }
     };
-    (returns_total && answer_count > 0).then_some(sum)
+    (returns_total && answer_count > 0).then_some(returned_total)
 }
