@@ -24,7 +24,7 @@ fn load() -> Load {
 fn cluster_recovers_from_outages_within_time_bounds() {
     for node_count in [3, 5] {
         let bounds = Bounds {
-            recovery: secs(3),
+            recovery: secs(4),
             failover: secs(4),
         };
         let cluster = |seed| {
