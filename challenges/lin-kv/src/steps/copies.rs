@@ -16,32 +16,40 @@ pub struct Copies(RefCell<Registers>);
 
 /// A message that replicates a change to another node.
 #[derive(Serialize, Deserialize)]
-pub struct Copy {
+pub struct Replicate {
     change: Operation,
 }
 
 /// The acknowledgement of a change.
 #[derive(Serialize, Deserialize)]
-pub struct Copied {}
+pub struct ReplicateOk {}
 
 impl Step for Copies {
-    type Message = Copy;
-    type Answer = Copied;
+    type Message = Replicate;
+    type Answer = ReplicateOk;
 
     async fn perform(&self, operation: &Operation, cx: &Context) -> Result<ExactJson> {
         let value = operation.apply_to(&mut self.0.borrow_mut())?;
         if let Operation::Change(_) = operation {
             for peer in cx.peers() {
                 let change = operation.clone();
-                deliver(peer, Copy { change }, cx);
+                deliver(peer, Replicate { change }, cx);
             }
         }
         Ok(value)
     }
 
-    fn receive(&self, Copy { change }: Copy, _cx: &Context) -> Copied {
+    fn receive(&self, Replicate { change }: Replicate, _cx: &Context) -> ReplicateOk {
         // A compare-and-set can fail here even though it succeeded at the sender. The replicas have then diverged.
         let _ = change.apply_to(&mut self.0.borrow_mut());
-        Copied {}
+        ReplicateOk {}
     }
 }
+
+/// Deprecated name of [`Replicate`].
+#[deprecated(since = "0.2.0", note = "renamed to `Replicate`")]
+pub type Copy = Replicate;
+
+/// Deprecated name of [`ReplicateOk`].
+#[deprecated(since = "0.2.0", note = "renamed to `ReplicateOk`")]
+pub type Copied = ReplicateOk;

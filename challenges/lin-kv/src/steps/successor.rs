@@ -38,14 +38,14 @@ pub struct Successor {
     /// Whether this node is the primary of `view` and has finished taking over, by collecting the other nodes'
     /// replicas.
     is_primary: Cell<bool>,
-    replica: RefCell<Copy>,
+    replica: RefCell<Replica>,
     /// The time at which this node last heard from a primary.
     last_heard_at: Cell<Instant>,
 }
 
 /// A replica of the registers. Replicas are ordered by view, and then by version.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub struct Copy {
+pub struct Replica {
     /// The view of the primary that produced this state.
     view: u64,
     /// The number of operations so far.
@@ -58,7 +58,7 @@ pub struct Copy {
 #[serde(rename_all = "snake_case")]
 pub enum Message {
     /// The primary's state, which also serves as its heartbeat.
-    Copy(Copy),
+    Copy(Replica),
     /// Starts a view, and asks for the receiver's replica.
     TakeOver {
         /// The new view.
@@ -72,7 +72,7 @@ pub struct Answer {
     /// The backup's latest view. If this is greater than the request's view, the request was rejected.
     view: u64,
     /// The backup's replica, in a reply to `TakeOver`.
-    copy: Option<Copy>,
+    copy: Option<Replica>,
 }
 
 impl Successor {
@@ -99,7 +99,7 @@ impl Successor {
 
     /// Sends a message to all other nodes, and waits until each has replied or timed out. Returns the
     /// replicas in their replies.
-    async fn call_all(&self, view: u64, message: &Message, cx: &Context) -> Result<Vec<Copy>> {
+    async fn call_all(&self, view: u64, message: &Message, cx: &Context) -> Result<Vec<Replica>> {
         let peers = cx.peers().iter();
         let calls: Vec<_> = peers
             .map(|peer| call_peer::<Answer>(peer, message, REPLY_TIMEOUT, cx))
@@ -190,7 +190,7 @@ impl Step for Successor {
     }
 
     fn receive(&self, message: Message, _cx: &Context) -> Answer {
-        let (Message::Copy(Copy { view, .. }) | Message::TakeOver { view }) = &message;
+        let (Message::Copy(Replica { view, .. }) | Message::TakeOver { view }) = &message;
         let view = *view;
         let mut copy = None;
         if view >= self.view.get() {
@@ -237,3 +237,7 @@ impl Step for Successor {
         }
     }
 }
+
+/// Deprecated name of [`Replica`].
+#[deprecated(since = "0.2.0", note = "renamed to `Replica`")]
+pub type Copy = Replica;
