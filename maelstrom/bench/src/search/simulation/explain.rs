@@ -1,6 +1,7 @@
 //! Explains a small run as a list of events.
 
-use super::{Reduction, Run, reduced_run};
+use super::shrink::Replay;
+use super::{Reduction, Run, closure};
 use crate::explanation::Explanation;
 use crate::recording::Recording;
 use crate::trace::{MessageTable, StateLog};
@@ -18,26 +19,26 @@ pub fn story(run: &Run) -> Vec<String> {
 /// Explains a failing run, and verifies the suspected cause by replaying the run. `simulate` must produce the same run
 /// on every call.
 pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
-    let run = reduced_run::run_and_explain(&Reduction::default(), &|| drop(simulate()))?;
-    run.results().explained().cloned()
+    let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
+    explained_replay(Reduction::default(), &replay)?
+        .results
+        .explained
 }
 
-/// Attaches an explanation to a shrunk run, and verifies the suspected cause with replays. `replay` repeats the run
-/// with a different reduction.
-pub(super) fn explain_and_verify(
-    run: &mut Run,
-    reduction: &Reduction,
-    replay: impl Fn(Reduction) -> Option<Run>,
-) {
+/// Replays a run for a report. If the run fails, explains it and verifies the suspected cause with more replays.
+pub(super) fn explained_replay(mut reduction: Reduction, replay: Replay<'_>) -> Option<Run> {
+    reduction.watches_states = true;
+    let mut run = replay(&reduction).ok()?;
     let table = run.message_table();
     run.results
         .explain_by_replay(&run.outcome.history, &table, &|intervention| {
-            replay(Reduction {
+            let modified_reduction = Reduction {
                 intervention: Some(intervention),
                 ..reduction.clone()
-            })?
-            .into_checked_history()
+            };
+            replay(&modified_reduction).ok()?.into_checked_history()
         });
+    Some(run)
 }
 
 /// Returns an explanation of a run, regardless of its verdict.

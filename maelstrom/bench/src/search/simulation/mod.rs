@@ -31,6 +31,7 @@
 
 #![expect(clippy::print_stderr, reason = "the test harness captures it")]
 
+mod closure;
 mod control;
 mod delta_debug;
 mod difference;
@@ -40,7 +41,6 @@ pub mod explore;
 mod fault_kind;
 mod load;
 mod parallel;
-mod reduced_run;
 mod reduction;
 mod run;
 mod same_failure;
@@ -321,25 +321,14 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Simulates the run. If the run is being shrunk, applies the active reduction first.
+    /// Simulates the run. If the run is being shrunk, applies the reduction first.
     fn simulate(mut self, mut load: Load) -> Run {
-        let reduction = reduced_run::next_reduction();
-        let is_reduced = reduction.is_some();
-        if let Some(reduction) = reduction {
-            self.reduce(reduction, &mut load);
-        }
-        let has_fault_scripts = !self.fault_scripts.is_empty();
-        let mut host = self.create_host();
-        for script in std::mem::take(&mut self.fault_scripts) {
-            let faults = self.faults.clone();
-            host.spawn(script(NetworkControl { faults }));
-        }
-        let run = self.run_on(&mut host, load);
-        if is_reduced {
-            reduced_run::intercept_if_probing(run, has_fault_scripts)
-        } else {
-            run
-        }
+        closure::intercept(|reduction| {
+            if let Some(reduction) = reduction {
+                self.reduce(reduction, &mut load);
+            }
+            self.run_once(load)
+        })
     }
 
     /// Applies a reduction, which removes parts of the run. The nodes and the commands must already be set.
@@ -355,7 +344,7 @@ impl<L> Builder<L> {
             .take()
             .map(|commands| commands.with_commands(reduction.kept_commands(commands.clone())));
         self.recording = Recording::All;
-        self.watches_states |= reduced_run::is_reported();
+        self.watches_states |= reduction.watches_states;
         self.reduction = reduction;
     }
 
@@ -400,21 +389,21 @@ impl<L> Builder<L> {
     /// Simulates the run and checks it, like [`Simulation::run`] without replay, reduction or exploration.
     #[doc(hidden)]
     pub fn run_once(mut self, load: Load) -> Run {
-        let mut host = self.create_host();
-        self.run_on(&mut host, load)
-    }
-
-    /// Creates the simulated host that runs the nodes.
-    fn create_host(&mut self) -> SimulatedHost {
         let factory = self.node_factory.take().expect("a simulation needs nodes");
-        let host = SimulatedHost::new(
-            factory,
-            &self.node_names(),
-            self.reduction.seed_of_nodes(self.seed),
-        );
-        host.expect("a runtime without I/O can be built")
+        let seed = self.reduction.seed_of_nodes(self.seed);
+        let mut host = SimulatedHost::new(factory, &self.node_names(), seed)
+            .expect("a runtime without I/O can be built")
             .verbose(self.verbose)
-            .watch_states(self.watches_states)
+            .watch_states(self.watches_states);
+        let has_fault_scripts = !self.fault_scripts.is_empty();
+        for script in std::mem::take(&mut self.fault_scripts) {
+            let faults = self.faults.clone();
+            host.spawn(script(NetworkControl { faults }));
+        }
+        Run {
+            has_fault_scripts,
+            ..self.run_on(&mut host, load)
+        }
     }
 
     /// Executes the run with `count` nodes on an asynchronous host (see [`Host::poll_wait`]), and checks it.
@@ -435,9 +424,6 @@ impl<L> Builder<L> {
         let description = self.describe(&load);
         tally::record_run_start(self.seed, &description);
         if let Err(error) = self.validate(&load) {
-            if reduced_run::is_probing() {
-                reduced_run::end_probe();
-            }
             panic!("{error:#}");
         }
         let settings = self.settings(&load);

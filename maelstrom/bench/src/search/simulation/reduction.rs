@@ -54,9 +54,19 @@ pub struct Reduction {
     pub variation: u64,
     /// A change that a replay makes to verify a suspected cause. It is not part of the replay token.
     pub intervention: Option<Intervention>,
+    /// Whether a replay of Rust nodes records their states, for a report. This is not part of the replay token either.
+    pub watches_states: bool,
 }
 
 impl Reduction {
+    /// Returns the reduction that selects one run of a scenario, and removes nothing from it.
+    pub(super) fn of_run(run: u64) -> Reduction {
+        Reduction {
+            run,
+            ..Reduction::default()
+        }
+    }
+
     /// Caps the node count, the client count and the time limit at this reduction's bounds. Faults still end at the
     /// same time, so a shorter run has a shorter fault-free tail. If the reduction keeps some adversary moves but no
     /// operations, the rate becomes 0, and the main phase ends with the adversary's last round.

@@ -1,14 +1,15 @@
 //! A finished simulated run, with its assertions and metrics.
 
 use std::cell::{Ref, RefCell};
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::check::log::ErrorType;
 use crate::check::set_full::SetAnalysis;
-use crate::check::{self, Results, Verdict};
-use crate::decisions::DecisionCounts;
+use crate::check::{self, Analysis, Availability, Results, Verdict};
 use crate::history::{History, Kind};
 use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MessageLog};
@@ -31,6 +32,8 @@ pub struct Run {
     pub(super) messages: Option<MemoryLog>,
     /// Whether the clients were scripted.
     pub(super) has_scripted_clients: bool,
+    /// Whether fault scripts controlled the network.
+    pub(super) has_fault_scripts: bool,
 }
 
 /// The parameters of a run, saved before it starts.
@@ -82,6 +85,7 @@ impl StartedRun {
             virtual_time,
             messages: self.messages,
             has_scripted_clients: self.has_scripted_clients,
+            has_fault_scripts: false,
         }
     }
 }
@@ -292,9 +296,26 @@ impl Run {
         })
     }
 
-    /// Returns the number of operations, faults and message faults that the shrinker can omit from a replay.
-    pub(super) fn decision_counts(&self) -> DecisionCounts {
-        self.outcome.decisions
+    /// Returns the kinds of failure in the run's verdict. The anomaly `unseen` (messages that no poll returned)
+    /// counts only if nothing else is wrong, because correct nodes also show that anomaly when clients get no replies.
+    pub(super) fn failure_kinds(&self) -> BTreeSet<String> {
+        if self.failure().is_some() {
+            return ["aborted".to_owned()].into();
+        }
+        let mut failures = self.results().workload_failures();
+        if failures.len() > 1 {
+            failures.remove(ErrorType::Unseen.name());
+        }
+        // Count availability only if the requirement is `total`, which a single failed operation violates. A fractional
+        // requirement is meaningless in a shrunk run.
+        let availability = self.results().availability();
+        if failures.is_empty()
+            && availability.required == Some(Availability::Total)
+            && availability.verdict() == Verdict::Invalid
+        {
+            failures.insert("availability".to_owned());
+        }
+        failures
     }
 
     /// Writes the run's metadata, history and results to a new directory under `root`, and returns the path of its
@@ -306,6 +327,19 @@ impl Run {
     /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
     pub fn write_report(&self, root: &Path) -> anyhow::Result<std::path::PathBuf> {
         self.store(root, &self.record(None), None)
+    }
+
+    /// Stores the run under `EDDY_REPORT_DIR`. Returns a message with the command that renders the run's report, or
+    /// with the error if the run could not be stored.
+    pub(super) fn store_failure(&self, command: &str) -> String {
+        let root = std::env::var_os("EDDY_REPORT_DIR").unwrap_or_else(|| "store".into());
+        match self.store(Path::new(&root), &self.record(Some(command)), None) {
+            Ok(results_path) => {
+                let run_dir = results_path.parent().unwrap_or(&results_path).display();
+                format!("`eddy analyze {run_dir} --report {run_dir}` draws it")
+            }
+            Err(error) => format!("not written: {error:#}"),
+        }
     }
 
     /// Returns the run's metadata. `command` is the command line that replays the run.

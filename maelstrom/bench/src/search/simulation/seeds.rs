@@ -15,8 +15,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Mutex;
 use std::sync::mpsc::channel;
 
+use super::closure;
 use super::parallel::on_all_cores;
-use super::reduced_run;
 use super::reduction::Reduction;
 use super::scenario::{Failure, Scenario};
 use super::shard::Shard;
@@ -55,7 +55,7 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     let is_replay = env_reduction.is_some();
     let (totals, mut failure) = match env_reduction {
         Some(reduction) => {
-            reduced_run::with_reduction(reduction, || run_seeds(&seeds, &reporter, &scenario))
+            closure::with_reduction(reduction, || run_seeds(&seeds, &reporter, &scenario))
         }
         None => run_seeds(&seeds, &reporter, &scenario),
     };
@@ -101,12 +101,8 @@ fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
     let (Some(run_index), Some(fingerprint)) = (failure.runs.checked_sub(1), fingerprint) else {
         return true;
     };
-    let empty_reduction = Reduction {
-        run: run_index,
-        ..Reduction::default()
-    };
-    let replay_summary = reduced_run::probe(empty_reduction, &|| scenario(failure.seed));
-    replay_summary.is_some_and(|replay_summary| replay_summary.fingerprint == fingerprint)
+    closure::replay(&|| scenario(failure.seed), &Reduction::of_run(run_index))
+        .is_ok_and(|run| run.fingerprint() == fingerprint)
 }
 
 /// Shrinks the failing seed's last run. Returns `None` unless the scenario failed because of that run's verdict.

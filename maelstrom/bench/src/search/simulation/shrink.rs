@@ -11,21 +11,23 @@
 //! period and the final phase are never shortened. Finally, the smaller run's failure must not depend on a fault kind
 //! that played no part in the original failure.
 //!
-//! The search works with any function that replays a run with a reduction. Module [`reduced_run`] provides that
-//! function for test scenarios.
+//! The search works with any [function that replays a run with a reduction](Replay). Module [`closure`] provides that
+//! function for the closures of tests.
 
 mod search;
 
 use anyhow::Result;
 
-use super::Run;
-use super::reduced_run::{self, TrialSummary, probe, with_reduction};
+use super::explain::{explained_replay, explanation_of};
 use super::reduction::Reduction;
-use crate::host::Interrupted;
-use search::search;
+use super::{Run, closure};
+pub use search::{Shrunk, shrink_replays};
 
 /// The default search budget, in multiples of the failing run's cost. `EDDY_SHRINK` overrides it.
 const DEFAULT_BUDGET: u64 = 60;
+
+/// A function that executes a deterministic run with a reduction.
+pub type Replay<'a> = &'a dyn Fn(&Reduction) -> Result<Run>;
 
 /// A report on the smallest run that reproduces a failure.
 pub(super) struct SmallestRun {
@@ -60,10 +62,12 @@ pub(super) fn shrink_and_report(
     replay_command: &str,
     scenario: &dyn Fn(),
 ) -> Option<SmallestRun> {
-    let Shrunk { reduction, trials } = search_scenario(run_index, budget, scenario)?;
+    let replay = |reduction: &Reduction| closure::replay(scenario, reduction);
+    let Shrunk { reduction, trials } =
+        shrink_replays(budget, Reduction::of_run(run_index), &replay)?;
     let command = format!("EDDY_SHRUNK='{reduction}' {replay_command}");
-    let mut smallest_run = reduced_run::run_and_explain(&reduction, scenario)?;
-    let explanation = super::explain::explanation_of(&smallest_run);
+    let mut smallest_run = explained_replay(reduction, &replay)?;
+    let explanation = explanation_of(&smallest_run);
     smallest_run
         .results
         .quote_log(&smallest_run.outcome.history, &smallest_run.outcome.log);
@@ -76,7 +80,7 @@ pub(super) fn shrink_and_report(
             .chain(explanation.replay_summary())
             .chain(smallest_run.results.log_lines())
             .collect(),
-        report_hint: Some(reduced_run::store_run(&smallest_run, &command)),
+        report_hint: Some(smallest_run.store_failure(&command)),
         command,
     })
 }
@@ -120,53 +124,8 @@ pub fn shrink_beside(
     simulate: impl Fn() -> Run,
     simulate_other: impl Fn() -> Run,
 ) -> Option<[Run; 2]> {
-    let scenario = || drop(simulate());
-    let reduction = search_scenario(0, budget, &scenario)?.reduction;
-    let mut smallest_run = with_reduction(reduction.clone(), &simulate);
-    super::explain::explain_and_verify(&mut smallest_run, &reduction, |modified_reduction| {
-        Some(with_reduction(modified_reduction, &simulate))
-    });
-    Some([smallest_run, with_reduction(reduction, simulate_other)])
-}
-
-/// The result of shrinking a run.
-#[derive(Debug)]
-pub struct Shrunk {
-    /// The reduction that produces the smallest run.
-    pub reduction: Reduction,
-    /// How many smaller runs were tried.
-    pub trials: u64,
-}
-
-/// Shrinks a failing run on any deterministic host. `replay` executes the run with a given reduction, and the search
-/// begins at `initial_reduction`. Scheduled commands can be removed only if `initial_reduction` lists them explicitly.
-/// `budget` has the same meaning as in [`shrink`].
-///
-/// If `replay` returns an error, the reduction is rejected. An [`Interrupted`] error ends the search with the smallest
-/// run found so far. Returns `None` if the run has no failure that can be shrunk.
-pub fn shrink_replays(
-    budget: u64,
-    initial_reduction: Reduction,
-    replay: &dyn Fn(&Reduction) -> Result<Run>,
-) -> Option<Shrunk> {
-    search(
-        initial_reduction,
-        budget,
-        &|reduction| match replay(reduction) {
-            Ok(run) => Ok(Some(TrialSummary::of(&run, false))),
-            Err(error) if error.is::<Interrupted>() => Err(Interrupted),
-            Err(_) => Ok(None),
-        },
-    )
-}
-
-/// Shrinks the run at `run_index` in a scenario.
-fn search_scenario(run_index: u64, budget: u64, scenario: &dyn Fn()) -> Option<Shrunk> {
-    let empty_reduction = Reduction {
-        run: run_index,
-        ..Reduction::default()
-    };
-    search(empty_reduction, budget, &|reduction| {
-        Ok(probe(reduction.clone(), scenario))
-    })
+    let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
+    let reduction = shrink_replays(budget, Reduction::default(), &replay)?.reduction;
+    let other_run = closure::replay(&|| drop(simulate_other()), &reduction).ok()?;
+    Some([explained_replay(reduction, &replay)?, other_run])
 }

@@ -54,7 +54,7 @@ thread_local! {
 /// Saves the description of a run that is starting on this thread, for use in a failure report. If a single seed is
 /// being replayed, also prints the description.
 pub(super) fn record_run_start(seed: Seed, description: &str) {
-    if std::env::var_os("EDDY_SEED").is_some() && !super::reduced_run::is_probing() {
+    if std::env::var_os("EDDY_SEED").is_some() && !super::closure::is_probing() {
         eprintln!("seed {seed}: {description}");
     }
     let description = description.to_owned();

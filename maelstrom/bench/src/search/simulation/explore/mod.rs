@@ -320,10 +320,10 @@ pub(super) fn run_schedule(simulation: Simulation, mut load: Load, order: &Order
     let run = check_outcome(outcome, now);
     order.0.check_result.replace(Some(CheckResult {
         verdict: run.verdict(),
-        failures: super::reduced_run::failure_kinds(&run),
+        failures: run.failure_kinds(),
     }));
     if let Some(replay_command) = replay_command {
-        let report_hint = super::reduced_run::store_run(&run, replay_command);
+        let report_hint = run.store_failure(replay_command);
         order.0.report_hint.replace(Some(report_hint));
     }
     run

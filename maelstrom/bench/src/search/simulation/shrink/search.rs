@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::Shrunk;
+use super::Replay;
 use crate::decisions::{DecisionCounts, Kept};
 use crate::host::Interrupted;
 use crate::seed::Seed;
 use crate::simulation::delta_debug::{TestOutcome, delta_debug};
 use crate::simulation::excerpt::Witnesses;
-use crate::simulation::is_same_failure;
-use crate::simulation::reduced_run::TrialSummary;
+use crate::simulation::explain::explanation_of;
 use crate::simulation::reduction::Reduction;
+use crate::simulation::smaller_attack::RecordedAttack;
+use crate::simulation::{Run, is_same_failure};
 
 /// The maximum number of shrinking rounds. One round may enable further reductions in the next.
 const ROUNDS_MAX: usize = 3;
@@ -30,24 +31,35 @@ const ATTACK_ONLY_TRIALS: u64 = 15;
 /// most of its time starting processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
-/// Executes a reduced run. Returns `None` if the workload cannot run with that reduction.
-type Probe<'a> = &'a dyn Fn(&Reduction) -> Result<Option<TrialSummary>, Interrupted>;
+/// The result of shrinking a run.
+#[derive(Debug)]
+pub struct Shrunk {
+    /// The reduction that produces the smallest run.
+    pub reduction: Reduction,
+    /// How many smaller runs were tried.
+    pub trials: u64,
+}
 
-/// Searches for the smallest reduction that fails in the same way as `initial_reduction`.
-pub(super) fn search(
-    initial_reduction: Reduction,
+/// Shrinks a failing run on any deterministic host. `replay` executes the run with a given reduction, and the search
+/// begins at `initial_reduction`. Scheduled commands can be removed only if `initial_reduction` lists them explicitly.
+/// `budget` has the same meaning as in [`shrink`](super::shrink()).
+///
+/// If `replay` returns an error, the reduction is rejected. An [`Interrupted`] error ends the search with the smallest
+/// run found so far. Returns `None` if the run has no failure that can be shrunk.
+pub fn shrink_replays(
     budget: u64,
-    probe: Probe<'_>,
+    initial_reduction: Reduction,
+    replay: Replay<'_>,
 ) -> Option<Shrunk> {
     if budget == 0 {
         return None;
     }
-    let best_summary = probe(&initial_reduction).ok()??;
+    let best_summary = TrialSummary::of(&replay(&initial_reduction).ok()?);
     if best_summary.failures.is_empty() {
         return None;
     }
     let mut search = Search {
-        probe,
+        replay,
         original_failures: best_summary.failures.clone(),
         original_faults: best_summary.faults.clone(),
         remaining_budget: best_summary.cost.saturating_mul(budget),
@@ -72,7 +84,7 @@ pub(super) fn search(
 
 /// A search for a smaller run.
 struct Search<'a> {
-    probe: Probe<'a>,
+    replay: Replay<'a>,
     /// The kinds of failure in the original run.
     original_failures: BTreeSet<String>,
     /// The fault kinds that the original run's explanation cites, if any.
@@ -207,14 +219,14 @@ impl Search<'_> {
             return false;
         }
         self.trials += 1;
-        let summary = match (self.probe)(&candidate) {
-            Ok(Some(summary)) => summary,
-            Ok(None) => {
-                self.remaining_budget -= 1;
+        let summary = match (self.replay)(&candidate) {
+            Ok(run) => TrialSummary::of(&run),
+            Err(error) if error.is::<Interrupted>() => {
+                self.remaining_budget = 0;
                 return false;
             }
-            Err(Interrupted) => {
-                self.remaining_budget = 0;
+            Err(_) => {
+                self.remaining_budget -= 1;
                 return false;
             }
         };
@@ -355,6 +367,70 @@ impl Search<'_> {
         };
         if !items.is_empty() && matches!(try_items(Vec::new()), TestOutcome::Passes) {
             delta_debug(items, try_items);
+        }
+    }
+}
+
+/// The shrinker's summary of a reduced run.
+struct TrialSummary {
+    /// The kinds of failure: the names of the anomalies that the workload's checker found, or `aborted`. Empty if the
+    /// run is valid.
+    failures: BTreeSet<String>,
+    /// The fault kinds that the explanation of the failure cites, such as `partition`.
+    faults: BTreeSet<String>,
+    /// The operations and faults that demonstrate the failure.
+    witnesses: Witnesses,
+    /// The adversary's moves, if the run failed and had an adversary.
+    attack: Option<RecordedAttack>,
+    decisions: DecisionCounts,
+    operations: usize,
+    nodes: usize,
+    clients: usize,
+    time_limit: Duration,
+    has_fault_scripts: bool,
+    /// Whether nodes were killed.
+    has_kills: bool,
+    /// The cost of the run, as the number of messages and operations.
+    cost: u64,
+    /// A hash that identifies the run's behavior.
+    fingerprint: u64,
+}
+
+impl TrialSummary {
+    /// Returns a size score for the run, which estimates how hard the run is for a person to follow.
+    fn size(&self) -> usize {
+        let moves = self.attack.as_ref().map_or(0, RecordedAttack::move_count);
+        2 * self.operations + moves + self.nodes
+    }
+
+    fn of(run: &Run) -> TrialSummary {
+        let settings = run.settings();
+        let failures = run.failure_kinds();
+        let (mut faults, mut witnesses, mut attack) = Default::default();
+        if !failures.is_empty() {
+            let explanation = explanation_of(run);
+            faults = explanation.faults(run.history());
+            attack = RecordedAttack::of(run, &explanation.operations());
+            witnesses = Witnesses::of(
+                run.history(),
+                &explanation.operations(),
+                settings.concurrency,
+            );
+        }
+        TrialSummary {
+            failures,
+            faults,
+            witnesses,
+            attack,
+            decisions: run.outcome.decisions,
+            operations: run.operations(),
+            nodes: settings.nodes.len(),
+            clients: settings.concurrency,
+            time_limit: settings.time_limit,
+            has_fault_scripts: run.has_fault_scripts,
+            has_kills: run.kills() > 0,
+            fingerprint: run.fingerprint(),
+            cost: run.journal().all().sent + run.operations() as u64,
         }
     }
 }
