@@ -45,3 +45,11 @@ pub(crate) fn first_during<T>(function: impl FnOnce() -> T) -> (T, Option<String
     FIRST_PANIC.take();
     (function(), FIRST_PANIC.take())
 }
+
+/// Returns the message in a panic's payload.
+pub(crate) fn message(panic: &(dyn Any + Send)) -> &str {
+    let literal = panic.downcast_ref::<&str>().copied();
+    literal
+        .or(panic.downcast_ref::<String>().map(String::as_str))
+        .unwrap_or("a panic without a message")
+}

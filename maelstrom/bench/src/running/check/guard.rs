@@ -3,10 +3,10 @@
 //! Histories contain arbitrary node output, which may violate a checker's assumptions. The run's statistics and files
 //! must be kept even then. As in Maelstrom, a panic makes the workload's verdict unknown.
 
-use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
 
 use super::CheckerError;
+use crate::panics;
 
 /// Runs a checker, and turns a panic into an error with the panic's message. The panic hook still prints the source
 /// location to stderr.
@@ -14,13 +14,7 @@ pub(super) fn catch_panic<T>(checker: impl FnOnce() -> T) -> Result<T, CheckerEr
     // Asserting unwind safety is fine: a checker only reads the history, so a panic cannot leave anything
     // half-modified.
     panic::catch_unwind(AssertUnwindSafe(checker))
-        .map_err(|payload| CheckerError::new(panic_message(&*payload)))
-}
-
-fn panic_message(payload: &(dyn Any + Send)) -> String {
-    let text = payload.downcast_ref::<String>().map(String::as_str);
-    let text = text.or_else(|| payload.downcast_ref::<&str>().copied());
-    text.unwrap_or("a panic without a message").to_owned()
+        .map_err(|payload| CheckerError::new(panics::message(&*payload)))
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ pub(super) fn replay(scenario: &dyn Fn(), reduction: &Reduction) -> Result<Run> 
     }));
     // Ignore the panic, which is how `intercept` leaves the closure.
     let _ = quietly(scenario);
-    tally::take_totals();
+    tally::take_record();
     CALL.take()
         .and_then(|call| call.reduced_run)
         .context("the closure did not finish the reduced run")

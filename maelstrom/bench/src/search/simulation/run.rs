@@ -336,9 +336,9 @@ impl Run {
         match self.store(Path::new(&root), &self.record(Some(command)), None) {
             Ok(results_path) => {
                 let run_dir = results_path.parent().unwrap_or(&results_path).display();
-                format!("`eddy analyze {run_dir} --report {run_dir}` draws it")
+                format!("its page: `eddy analyze {run_dir} --report {run_dir}` draws it")
             }
-            Err(error) => format!("not written: {error:#}"),
+            Err(error) => format!("its page: not written: {error:#}"),
         }
     }
 

@@ -5,20 +5,19 @@
 
 use std::any::Any;
 use std::io::Write;
+use std::panic::resume_unwind;
 use std::path::Path;
 use std::sync::Once;
 use std::time::Instant;
 
 use indicatif::ProgressBar;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 
-use super::explore::{self, Explored};
-use super::seeds::panic_message;
+use super::explore::Explored;
 use super::shard::{Shard, ShardResult};
-use super::shrink::SmallestRun;
-use super::tally::{LastRun, Totals};
-use crate::progress;
+use super::tally::Totals;
 use crate::seed::Seed;
+use crate::{panics, progress};
 
 /// The hint that is printed if a replay differs from the original run.
 pub(super) const NONDETERMINISM_HINT: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
@@ -36,18 +35,14 @@ pub(super) struct Scenario {
     started_at: Instant,
 }
 
-/// A seed for which the scenario panicked.
+/// The report on a seed or a schedule for which the scenario panicked.
 pub(super) struct Failure {
-    pub(super) seed: Seed,
-    /// The seed's last run, if there was one.
-    pub(super) last_run: Option<LastRun>,
-    /// The number of runs that the scenario executed before it panicked.
-    pub(super) runs: u64,
+    /// The seed, or `None` for a schedule.
+    pub(super) seed: Option<Seed>,
+    pub(super) replay_command: String,
+    /// The text of the report.
+    pub(super) lines: Vec<String>,
     pub(super) panic: Box<dyn Any + Send>,
-    /// Whether replaying the seed produces the same run.
-    pub(super) is_repeatable: bool,
-    /// The smallest run that fails in the same way, if the failure was shrunk.
-    pub(super) smallest_run: Option<SmallestRun>,
 }
 
 impl Scenario {
@@ -131,154 +126,78 @@ impl Scenario {
         HEADING.call_once(|| write_stderr(&format!("\n{}\n", self.heading)));
     }
 
-    /// Prints the summary line of a seeded scenario, followed by a description of the failure if there is one.
-    pub(super) fn report_seeds(&self, totals: &Totals, failure: Option<&Failure>) {
+    /// Reports the result of a seeded scenario, and then resumes the panic of its failure, if there is one.
+    pub(super) fn finish_seeds(&self, totals: &Totals, failure: Option<Failure>) {
         let runs = match totals.runs {
             1 => "1 run ".to_owned(),
             runs => format!("{runs} runs"),
         };
         let virtual_s = totals.virtual_time.as_secs_f64();
-        let summary = ScenarioSummary {
-            runs: totals.runs,
-            schedules: None,
-            virtual_s,
-            work_summary: format!("{runs:>9} {virtual_s:>8.0} s virtual"),
-            fault_summary: format!(": {totals}"),
-            failure: failure.map(|failure| {
-                let (seed, message) = (failure.seed, panic_message(&*failure.panic));
-                let replay = self.replay_command(seed);
-                let result = json!({ "seed": seed.0, "message": message, "replay": replay });
-                (result, describe_failure(failure, &replay))
-            }),
-        };
-        self.report_summary(summary);
-    }
-
-    /// Prints the summary line of an exhaustive search, followed by a description of the failure if there is one.
-    pub(super) fn report_search(
-        &self,
-        search_result: &Explored,
-        failure: Option<(&explore::Failure, &(dyn Any + Send))>,
-    ) {
-        let failure = failure.map(|(failure, panic)| {
-            let (message, replay) = (panic_message(panic), &failure.replay_command);
-            let headline = format!(
-                "a schedule fails, after {} that do not:",
-                search_result.schedules
-            );
-            let mut lines = vec![headline];
-            let numbered_steps = failure.steps.iter().enumerate();
-            lines.extend(numbered_steps.map(|(index, line)| format!("{:>3}  {line}", index + 1)));
-            lines.extend(message.lines().map(str::to_owned));
-            lines.push(format!("replay: {replay}"));
-            lines.extend(
-                failure
-                    .report_hint
-                    .iter()
-                    .map(|hint| format!("its page: {hint}")),
-            );
-            (json!({ "message": message, "replay": replay }), lines)
-        });
-        let summary = ScenarioSummary {
-            runs: search_result.runs,
-            schedules: Some(search_result.schedules),
-            virtual_s: 0.0,
-            work_summary: search_result.to_string(),
-            fault_summary: String::new(),
-            failure,
-        };
-        self.report_summary(summary);
-    }
-
-    fn report_summary(&self, summary: ScenarioSummary) {
-        let (work_summary, fault_summary) = (summary.work_summary, summary.fault_summary);
-        let (name, wall_secs) = (&self.name, self.started_at.elapsed().as_secs_f64());
-        let (failure, failure_lines) = summary.failure.unzip();
-        let verdict = if failure.is_none() { "ok" } else { "FAILED" };
         let result = ShardResult {
-            scenario: format!("{}: {name}", self.heading),
-            shard: Shard::from_env(),
-            runs: summary.runs,
-            schedules: summary.schedules,
-            virtual_s: summary.virtual_s,
-            wall_s: wall_secs,
-            failure,
+            virtual_s,
+            ..self.result(totals.runs, failure.as_ref())
         };
+        let work = format!("{runs:>9} {virtual_s:>8.0} s virtual");
+        self.finish(&result, &work, &format!(": {totals}"), failure);
+    }
+
+    /// Reports the result of an exhaustive search, and then resumes the panic of its failure, if there is one.
+    pub(super) fn finish_search(&self, explored: &Explored, failure: Option<Failure>) {
+        let result = ShardResult {
+            schedules: Some(explored.schedules),
+            ..self.result(explored.runs, failure.as_ref())
+        };
+        self.finish(&result, &explored.to_string(), "", failure);
+    }
+
+    fn result(&self, runs: u64, failure: Option<&Failure>) -> ShardResult {
+        let to_json = |failure: &Failure| {
+            let message = panics::message(&*failure.panic);
+            let mut json = json!({ "message": message, "replay": failure.replay_command });
+            if let Some(Seed(seed)) = failure.seed {
+                json["seed"] = json!(seed);
+            }
+            json
+        };
+        ShardResult {
+            scenario: format!("{}: {}", self.heading, self.name),
+            shard: Shard::from_env(),
+            runs,
+            schedules: None,
+            virtual_s: 0.0,
+            wall_s: self.started_at.elapsed().as_secs_f64(),
+            failure: failure.map(to_json),
+        }
+    }
+
+    /// Prints the summary line and the failure. `work` is printed before the scenario's name, and `faults` after it.
+    fn finish(&self, result: &ShardResult, work: &str, faults: &str, failure: Option<Failure>) {
         if let Err(error) = result.append() {
             panic!("{error:#}");
         }
         if self.is_reporting {
             self.print_heading();
+            let verdict = if failure.is_none() { "ok" } else { "FAILED" };
             write_stderr(&format!(
-                "  {verdict:<6} {work_summary} {wall_secs:>7.1} s wall   {name}{fault_summary}\n"
+                "  {verdict:<6} {work} {:>7.1} s wall   {}{faults}\n",
+                result.wall_s, self.name
             ));
         }
-        let Some(lines) = failure_lines else {
+        let Some(Failure { lines, panic, .. }) = failure else {
             return;
         };
-        let indented_lines = lines.iter().map(|line| format!("\n         {line}"));
-        let text: String = indented_lines.collect();
+        let text: String = lines
+            .join("\n")
+            .lines()
+            .map(|line| format!("\n         {line}"))
+            .collect();
         if self.is_reporting {
             write_stderr(&format!("{text}\n\n"));
         } else {
             eprintln!("{text}");
         }
+        resume_unwind(panic);
     }
-}
-
-/// The outcome of a scenario, ready to be reported.
-struct ScenarioSummary {
-    runs: u64,
-    /// The number of schedules, if the scenario is an exhaustive search.
-    schedules: Option<u64>,
-    virtual_s: f64,
-    /// A description of the work done, such as the number of runs.
-    work_summary: String,
-    /// The counts of the faults that had an effect. This text is printed after the scenario's name.
-    fault_summary: String,
-    /// The failure, both as JSON and as lines of text.
-    failure: Option<(Json, Vec<String>)>,
-}
-
-/// Returns the lines that describe a failure.
-fn describe_failure(failure: &Failure, replay: &str) -> Vec<String> {
-    let mut lines = Vec::new();
-    let (headline, message) = (
-        format!("seed {}", failure.seed),
-        panic_message(&*failure.panic),
-    );
-    if !message.starts_with(&headline) {
-        lines.push(match &failure.last_run {
-            Some(LastRun { description, .. }) => format!("{headline}: {description}"),
-            None => headline,
-        });
-    }
-    lines.extend(message.lines().map(str::to_owned));
-    lines.push(format!("replay: {replay}"));
-    if !failure.is_repeatable {
-        lines.push(format!(
-            "THE RUN IS NOT DETERMINISTIC, so a replay may pass. {NONDETERMINISM_HINT}"
-        ));
-    }
-    if let Some(smallest_run) = &failure.smallest_run {
-        lines.push(format!(
-            "the smallest run that was found to fail in the same way ({} runs tried): {}",
-            smallest_run.trials, smallest_run.description
-        ));
-        let explanation = smallest_run
-            .explanation
-            .iter()
-            .flat_map(|text| text.lines());
-        lines.extend(explanation.map(str::to_owned));
-        lines.push(format!("replay it: {}", smallest_run.command));
-        lines.extend(
-            smallest_run
-                .report_hint
-                .iter()
-                .map(|hint| format!("its page: {hint}")),
-        );
-    }
-    lines
 }
 
 /// Writes to stderr directly, because the test harness captures `eprintln!` output and discards it if the test passes.
@@ -306,33 +225,6 @@ fn is_integration_test(program: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn failure(message: &'static str) -> Failure {
-        let last_run = LastRun {
-            description: "echo, 3 nodes".to_owned(),
-            fingerprint: None,
-        };
-        Failure {
-            seed: Seed(7),
-            last_run: Some(last_run),
-            runs: 1,
-            panic: Box::new(message),
-            is_repeatable: true,
-            smallest_run: None,
-        }
-    }
-
-    #[test]
-    fn failure_report_has_seed_message_and_replay_command() {
-        let assertion_failure = failure("too slow");
-        let expected = ["seed 7: echo, 3 nodes", "too slow", "replay: …"];
-        assert_eq!(describe_failure(&assertion_failure, "…"), expected);
-        let checker_failure = failure("seed 7: echo, 3 nodes\ninvalid");
-        assert_eq!(
-            describe_failure(&checker_failure, "…")[0],
-            "seed 7: echo, 3 nodes"
-        );
-    }
 
     #[test]
     fn replay_command_names_only_this_test() {

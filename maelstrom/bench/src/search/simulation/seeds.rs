@@ -11,18 +11,19 @@
 
 use std::any::Any;
 use std::ops::ControlFlow;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 use std::sync::mpsc::channel;
 
 use super::closure;
 use super::parallel::on_all_cores;
 use super::reduction::Reduction;
-use super::scenario::{Failure, Scenario};
+use super::scenario::{Failure, NONDETERMINISM_HINT, Scenario};
 use super::shard::Shard;
-use super::shrink::{self, SmallestRun};
-use super::tally::{self, Totals};
+use super::shrink;
+use super::tally::{self, SeedRecord, Totals};
 use super::watchdog::Watchdog;
+use crate::panics;
 use crate::seed::Seed;
 
 /// The number of seeds if neither `EDDY_SEEDS` nor `EDDY_SEED` is set.
@@ -53,22 +54,29 @@ pub fn for_seeds(count: u64, scenario: impl Fn(Seed) + Sync) -> Totals {
     };
     let env_reduction = reduction_from_env();
     let is_replay = env_reduction.is_some();
-    let (totals, mut failure) = match env_reduction {
-        Some(reduction) => {
-            closure::with_reduction(reduction, || run_seeds(&seeds, &reporter, &scenario))
-        }
-        None => run_seeds(&seeds, &reporter, &scenario),
+    let run_all = || run_seeds(&seeds, &reporter, &scenario);
+    let (totals, failed_seed) = match env_reduction {
+        Some(reduction) => closure::with_reduction(reduction, run_all),
+        None => run_all(),
     };
-    if let Some(failure) = failure.as_mut().filter(|_| !is_replay) {
-        failure.is_repeatable = is_repeatable(failure, &scenario);
-        if failure.is_repeatable {
-            failure.smallest_run = shrink_failure(failure, &reporter, &scenario);
+    let failure = failed_seed.map(|failed_seed| {
+        let replay_command = reporter.replay_command(failed_seed.seed);
+        let mut lines = failed_seed.describe(&replay_command);
+        if !is_replay {
+            lines.extend(
+                failed_seed
+                    .investigate(&replay_command, &scenario)
+                    .unwrap_or_default(),
+            );
         }
-    }
-    reporter.report_seeds(&totals, failure.as_ref());
-    if let Some(Failure { panic, .. }) = failure {
-        resume_unwind(panic);
-    }
+        Failure {
+            seed: Some(failed_seed.seed),
+            replay_command,
+            lines,
+            panic: failed_seed.panic,
+        }
+    });
+    reporter.finish_seeds(&totals, failure);
     totals
 }
 
@@ -92,30 +100,44 @@ fn reduction_from_env() -> Option<Reduction> {
     Some(reduction.unwrap_or_else(|error| panic!("EDDY_SHRUNK: {error}")))
 }
 
-/// Returns whether the failing seed's last run replays identically. Returns `true` if that run did not finish.
-fn is_repeatable(failure: &Failure, scenario: &impl Fn(Seed)) -> bool {
-    let fingerprint = failure
-        .last_run
-        .as_ref()
-        .and_then(|last_run| last_run.fingerprint);
-    let (Some(run_index), Some(fingerprint)) = (failure.runs.checked_sub(1), fingerprint) else {
-        return true;
-    };
-    closure::replay(&|| scenario(failure.seed), &Reduction::of_run(run_index))
-        .is_ok_and(|run| run.fingerprint() == fingerprint)
+/// A seed for which the scenario panicked.
+struct FailedSeed {
+    seed: Seed,
+    record: SeedRecord,
+    panic: Box<dyn Any + Send>,
 }
 
-/// Shrinks the failing seed's last run. Returns `None` unless the scenario failed because of that run's verdict.
-fn shrink_failure(
-    failure: &Failure,
-    reporter: &Scenario,
-    scenario: &impl Fn(Seed),
-) -> Option<SmallestRun> {
-    let run_index = failure.runs.checked_sub(1)?;
-    let seed = failure.seed;
-    let replay_command = reporter.replay_command(seed);
-    let budget = shrink::shrink_budget().unwrap_or_else(|error| panic!("{error}"));
-    shrink::shrink_and_report(run_index, budget, &replay_command, &|| scenario(seed))
+impl FailedSeed {
+    /// Returns lines with the seed, its last run, the panic message and the replay command.
+    fn describe(&self, replay_command: &str) -> Vec<String> {
+        let (headline, message) = (format!("seed {}", self.seed), panics::message(&*self.panic));
+        let mut lines = match &self.record.description {
+            _ if message.starts_with(&headline) => Vec::new(),
+            Some(description) => vec![format!("{headline}: {description}")],
+            None => vec![headline],
+        };
+        lines.extend(message.lines().map(str::to_owned));
+        lines.push(format!("replay: {replay_command}"));
+        lines
+    }
+
+    /// Checks that the seed's last run replays identically, and then shrinks that run. Returns the lines of a report,
+    /// or `None` if there is nothing to report.
+    fn investigate(&self, replay_command: &str, scenario: &impl Fn(Seed)) -> Option<Vec<String>> {
+        let run_index = self.record.totals.runs.checked_sub(1)?;
+        let scenario = || scenario(self.seed);
+        let is_repeatable = self.record.fingerprint.is_none_or(|fingerprint| {
+            closure::replay(&scenario, &Reduction::of_run(run_index))
+                .is_ok_and(|run| run.fingerprint() == fingerprint)
+        });
+        if !is_repeatable {
+            return Some(vec![format!(
+                "THE RUN IS NOT DETERMINISTIC, so a replay may pass. {NONDETERMINISM_HINT}"
+            )]);
+        }
+        let budget = shrink::shrink_budget().unwrap_or_else(|error| panic!("{error}"));
+        shrink::shrink_and_report(run_index, budget, replay_command, &scenario)
+    }
 }
 
 /// Runs the seeds until one fails. Seeds start in order and always run to completion, so the lowest failing seed is the
@@ -124,19 +146,19 @@ fn run_seeds(
     seeds: &[u64],
     reporter: &Scenario,
     scenario: &(impl Fn(Seed) + Sync),
-) -> (Totals, Option<Failure>) {
+) -> (Totals, Option<FailedSeed>) {
     const NOT_POISONED: &str = "the lock is not held while a scenario runs";
     let bar = reporter.progress_bar(seeds.len() as u64);
-    let totals_and_failure = Mutex::new((Totals::default(), None::<Failure>));
+    let totals_and_failure = Mutex::new((Totals::default(), None::<FailedSeed>));
     let watchdog = Watchdog::default();
     let run_seed = |seed| {
         watchdog.add_seed(seed);
         let outcome = catch_unwind(AssertUnwindSafe(|| scenario(Seed(seed))));
         watchdog.remove_seed(seed);
         bar.inc(1);
-        let (seed_totals, last_run) = tally::take_totals();
+        let record = tally::take_record();
         let (totals, failure) = &mut *totals_and_failure.lock().expect(NOT_POISONED);
-        totals.add(&seed_totals);
+        totals.add(&record.totals);
         let Err(panic) = outcome else {
             return ControlFlow::Continue(());
         };
@@ -144,13 +166,10 @@ fn run_seeds(
             .as_ref()
             .is_none_or(|lowest_failure| Seed(seed) < lowest_failure.seed)
         {
-            *failure = Some(Failure {
+            *failure = Some(FailedSeed {
                 seed: Seed(seed),
-                last_run,
-                runs: seed_totals.runs,
+                record,
                 panic,
-                is_repeatable: true,
-                smallest_run: None,
             });
         }
         ControlFlow::Break(())
@@ -168,14 +187,6 @@ fn run_seeds(
     totals_and_failure.into_inner().expect(NOT_POISONED)
 }
 
-/// Returns the message of a panic.
-pub(super) fn panic_message(panic: &(dyn Any + Send)) -> &str {
-    let literal = panic.downcast_ref::<&str>().copied();
-    literal
-        .or(panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("it panicked without a message")
-}
-
 /// Parses an environment variable as a number. Returns `None` if the variable is unset, and panics if it is malformed.
 pub(super) fn number_from_env(name: &str) -> Option<u64> {
     try_number_from_env(name).unwrap_or_else(|error| panic!("{error}"))
@@ -188,4 +199,29 @@ pub(super) fn try_number_from_env(name: &str) -> Result<Option<u64>, String> {
             .map_err(|_| format!("{name} must be a number, not {text}"))
     };
     std::env::var(name).ok().map(parse).transpose()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn describe(message: &'static str) -> Vec<String> {
+        let record = SeedRecord {
+            description: Some("echo, 3 nodes".to_owned()),
+            ..SeedRecord::default()
+        };
+        let failed_seed = FailedSeed {
+            seed: Seed(7),
+            record,
+            panic: Box::new(message),
+        };
+        failed_seed.describe("…")
+    }
+
+    #[test]
+    fn failure_report_has_seed_message_and_replay_command() {
+        let expected = ["seed 7: echo, 3 nodes", "too slow", "replay: …"];
+        assert_eq!(describe("too slow"), expected);
+        assert_eq!(describe("seed 7: echo, 3 nodes\ntoo slow"), expected);
+    }
 }

@@ -29,20 +29,6 @@ const DEFAULT_BUDGET: u64 = 60;
 /// A function that executes a deterministic run with a reduction.
 pub type Replay<'a> = &'a dyn Fn(&Reduction) -> Result<Run>;
 
-/// A report on the smallest run that reproduces a failure.
-pub(super) struct SmallestRun {
-    /// The number of runs that the search tried.
-    pub(super) trials: u64,
-    /// A one-line description of the run.
-    pub(super) description: String,
-    /// The anomaly and the events that led to it.
-    pub(super) explanation: Vec<String>,
-    /// The command that replays the run.
-    pub(super) command: String,
-    /// A message on how to view the run's report, or on why the run could not be stored.
-    pub(super) report_hint: Option<String>,
-}
-
 /// Returns the search budget from `EDDY_SHRINK`, in multiples of the failing run's cost. A budget of 0 disables
 /// shrinking.
 ///
@@ -54,14 +40,14 @@ pub fn shrink_budget() -> Result<u64, String> {
 }
 
 /// Shrinks the failing run of a scenario, explains the result, and stores it under `EDDY_REPORT_DIR` (default:
-/// `store`). `replay_command` replays the original run. Returns `None` if the scenario failed for a reason other than
-/// the run's verdict, or if the budget is 0.
+/// `store`). `replay_command` replays the original run. Returns the lines of a report, or `None` if the scenario failed
+/// for a reason other than the run's verdict, or if the budget is 0.
 pub(super) fn shrink_and_report(
     run_index: u64,
     budget: u64,
     replay_command: &str,
     scenario: &dyn Fn(),
-) -> Option<SmallestRun> {
+) -> Option<Vec<String>> {
     let replay = |reduction: &Reduction| closure::replay(scenario, reduction);
     let Shrunk { reduction, trials } =
         shrink_replays(budget, Reduction::of_run(run_index), &replay)?;
@@ -71,18 +57,19 @@ pub(super) fn shrink_and_report(
     smallest_run
         .results
         .quote_log(&smallest_run.outcome.history, &smallest_run.outcome.log);
-    Some(SmallestRun {
-        trials,
-        description: smallest_run.description().to_owned(),
-        explanation: [explanation.headline()]
-            .into_iter()
-            .chain(explanation.lines())
-            .chain(explanation.replay_summary())
-            .chain(smallest_run.results.log_lines())
-            .collect(),
-        report_hint: Some(smallest_run.store_failure(&command)),
-        command,
-    })
+    let mut lines = vec![
+        format!(
+            "the smallest run that was found to fail in the same way ({trials} runs tried): {}",
+            smallest_run.description()
+        ),
+        explanation.headline(),
+    ];
+    lines.extend(explanation.lines());
+    lines.extend(explanation.replay_summary());
+    lines.extend(smallest_run.results.log_lines());
+    lines.push(format!("replay it: {command}"));
+    lines.push(smallest_run.store_failure(&command));
+    Some(lines)
 }
 
 /// Replays a failing run with more and more parts removed. Returns the smallest run that still fails in the same way,

@@ -33,17 +33,11 @@ pub struct Totals {
 
 /// A record of the runs that the current thread has executed for its current seed.
 #[derive(Default)]
-struct SeedRecord {
-    totals: Totals,
-    last_run: Option<LastRun>,
-}
-
-/// The last run of a seed.
-#[derive(Clone, Debug)]
-pub(super) struct LastRun {
-    /// The description of the run.
-    pub(super) description: String,
-    /// A hash of the run, for comparison with a replay. `None` if the run did not finish.
+pub(super) struct SeedRecord {
+    pub(super) totals: Totals,
+    /// The description of the last run.
+    pub(super) description: Option<String>,
+    /// A hash of the last run, for comparison with a replay. `None` if that run did not finish.
     pub(super) fingerprint: Option<u64>,
 }
 
@@ -57,13 +51,9 @@ pub(super) fn record_run_start(seed: Seed, description: &str) {
     if std::env::var_os("EDDY_SEED").is_some() && !super::closure::is_probing() {
         eprintln!("seed {seed}: {description}");
     }
-    let description = description.to_owned();
-    let fingerprint = None;
     SEED_RECORD.with_borrow_mut(|record| {
-        record.last_run = Some(LastRun {
-            description,
-            fingerprint,
-        });
+        record.description = Some(description.to_owned());
+        record.fingerprint = None;
     });
 }
 
@@ -71,16 +61,13 @@ pub(super) fn record_run_start(seed: Seed, description: &str) {
 pub(super) fn record_run_end(run: &Run) {
     SEED_RECORD.with_borrow_mut(|record| {
         record.totals.add(&Totals::of(run));
-        if let Some(last_run) = &mut record.last_run {
-            last_run.fingerprint = Some(run.fingerprint());
-        }
+        record.fingerprint = Some(run.fingerprint());
     });
 }
 
-/// Returns this thread's totals and its last run, and resets both.
-pub(super) fn take_totals() -> (Totals, Option<LastRun>) {
-    let SeedRecord { totals, last_run } = SEED_RECORD.take();
-    (totals, last_run)
+/// Returns this thread's record, and resets it.
+pub(super) fn take_record() -> SeedRecord {
+    SEED_RECORD.take()
 }
 
 impl Totals {

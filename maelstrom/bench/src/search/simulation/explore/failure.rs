@@ -1,14 +1,16 @@
 //! Shrinks a failing schedule, and describes the result step by step.
 
+use std::any::Any;
+
 use super::step::{PacketId, Step, to_text};
 use super::trace::{Strategy, Trace};
 use super::{CheckResult, Order, Scope};
 use crate::edn::json_text;
 use crate::history::{Kind, Operation, Process};
-use crate::panics::quietly;
+use crate::panics::{self, quietly};
 use crate::service;
 use crate::simulation::delta_debug::{TestOutcome, delta_debug};
-use crate::simulation::scenario::Scenario;
+use crate::simulation::scenario::{Failure, Scenario};
 use crate::text::shortened;
 use serde_json::Value as Json;
 
@@ -20,26 +22,18 @@ const ROUNDS_MAX: usize = 4;
 /// The maximum number of characters that are shown per message.
 const EXCERPT_CHARS: usize = 91;
 
-/// The report on a failing schedule.
-pub(in crate::search::simulation) struct Failure {
-    /// The command that replays the schedule.
-    pub(in crate::search::simulation) replay_command: String,
-    /// A description of each step.
-    pub(in crate::search::simulation) steps: Vec<String>,
-    /// A message on how to view the run's report, or on why the run could not be stored.
-    pub(in crate::search::simulation) report_hint: Option<String>,
-}
-
 /// A schedule for which the scenario panicked.
 struct FailedAttempt {
     check_result: CheckResult,
     steps: Vec<Step>,
 }
 
-/// Shrinks a failing schedule, replays and stores the result, and returns a report on it.
+/// Shrinks a failing schedule, replays and stores the result, and returns a report on it. `passed_count` is the
+/// number of schedules that passed earlier.
 pub(super) fn shrink_and_report(
     scope: &Scope,
-    steps: Vec<Step>,
+    (steps, panic): (Vec<Step>, Box<dyn Any + Send>),
+    passed_count: u64,
     reporter: &Scenario,
     scenario: &impl Fn(&Order),
 ) -> Failure {
@@ -58,10 +52,22 @@ pub(super) fn shrink_and_report(
     );
     try_schedule(&order, scenario);
     let trace = order.0.trace.take().unwrap_or_default();
+    let mut lines = vec![format!(
+        "a schedule fails, after {passed_count} that do not:"
+    )];
+    lines.extend(
+        (1..)
+            .zip(describe(&trace))
+            .map(|(number, line)| format!("{number:>3}  {line}")),
+    );
+    lines.extend(panics::message(&*panic).lines().map(str::to_owned));
+    lines.push(format!("replay: {replay_command}"));
+    lines.extend(order.0.report_hint.take());
     Failure {
+        seed: None,
         replay_command,
-        steps: Failure::describe(&trace),
-        report_hint: order.0.report_hint.take(),
+        lines,
+        panic,
     }
 }
 
@@ -103,7 +109,7 @@ pub(super) fn shrink_schedule(
 /// Runs the scenario with one schedule. Returns the failure if the scenario panics.
 fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttempt> {
     let outcome = quietly(|| scenario(order));
-    crate::simulation::tally::take_totals();
+    crate::simulation::tally::take_record();
     let steps = order.0.trace.borrow().as_ref().map(Trace::steps)?;
     let check_result = order.0.check_result.take()?;
     outcome.err().map(|_| FailedAttempt {
@@ -112,30 +118,28 @@ fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttem
     })
 }
 
-impl Failure {
-    /// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
-    pub(super) fn describe(trace: &Trace) -> Vec<String> {
-        let mut lines: Vec<String> = Vec::new();
-        for (index, (executed_step, content)) in
-            trace.executed_steps.iter().zip(&trace.contents).enumerate()
-        {
-            let previous_step = index
-                .checked_sub(1)
-                .map(|previous_index| trace.executed_steps[previous_index].effect.step);
-            let operations = trace.operations.get(index).map_or(&[][..], Vec::as_slice);
-            let operations = describe_operations(operations, trace);
-            match (previous_step, executed_step.effect.step, lines.last_mut()) {
-                (Some(Step::Deliver(request)), Step::Deliver(reply), Some(line))
-                    if executed_step.enabled_by == index.checked_sub(1)
-                        && (request.src, request.dest) == (reply.dest, reply.src) =>
-                {
-                    *line += &format!(" → {}{operations}", describe_body(content));
-                }
-                (_, step, _) => lines.push(describe_step(step, content, trace.nodes) + &operations),
+/// Describes a schedule with one line per step. A request and its reply share a line if they are consecutive.
+pub(super) fn describe(trace: &Trace) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for (index, (executed_step, content)) in
+        trace.executed_steps.iter().zip(&trace.contents).enumerate()
+    {
+        let previous_step = index
+            .checked_sub(1)
+            .map(|previous_index| trace.executed_steps[previous_index].effect.step);
+        let operations = trace.operations.get(index).map_or(&[][..], Vec::as_slice);
+        let operations = describe_operations(operations, trace);
+        match (previous_step, executed_step.effect.step, lines.last_mut()) {
+            (Some(Step::Deliver(request)), Step::Deliver(reply), Some(line))
+                if executed_step.enabled_by == index.checked_sub(1)
+                    && (request.src, request.dest) == (reply.dest, reply.src) =>
+            {
+                *line += &format!(" → {}{operations}", describe_body(content));
             }
+            (_, step, _) => lines.push(describe_step(step, content, trace.nodes) + &operations),
         }
-        lines
     }
+    lines
 }
 
 fn describe_step(step: Step, content: &str, nodes: usize) -> String {

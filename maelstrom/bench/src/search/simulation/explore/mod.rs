@@ -87,7 +87,6 @@ use host::ScheduledHost;
 use limits::Limits;
 use trace::{EndReason, Strategy, Trace};
 
-pub(super) use failure::Failure;
 pub use sampler::Sampling;
 pub use search::{explore, sample};
 

@@ -7,7 +7,7 @@ use std::sync::{Condvar, Mutex, MutexGuard};
 
 use glomers::stable_hash;
 
-use super::failure::{Failure, shrink_and_report};
+use super::failure::{describe, shrink_and_report};
 use super::limits::{IdleStates, Limits};
 use super::sampler::{Sampler, Sampling};
 use super::step::{self, Step};
@@ -67,17 +67,16 @@ fn search(scope: &Scope, jobs: Vec<Job>, scenario: impl Fn(&Order) + Sync) -> Ex
     on_each_core(usize::MAX, || search.run_worker(&scenario));
     let state = search.state.into_inner().expect("searching does not panic");
     let search_result = state.to_result();
-    let first_failure = state.first_failure.map(|(steps, panic)| {
-        let failure = shrink_and_report(scope, steps, &reporter, &scenario);
-        (failure, panic)
+    let failure = state.first_failure.map(|failure| {
+        shrink_and_report(
+            scope,
+            failure,
+            search_result.schedules,
+            &reporter,
+            &scenario,
+        )
     });
-    let failure = first_failure
-        .as_ref()
-        .map(|(failure, panic)| (failure, &**panic));
-    reporter.report_search(&search_result, failure);
-    if let Some((_, panic)) = first_failure {
-        resume_unwind(panic);
-    }
+    reporter.finish_search(&search_result, failure);
     search_result
 }
 
@@ -93,7 +92,7 @@ fn replay_schedule(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) ->
     let order = Order::new(scope, Strategy::fixed(steps.to_vec()), None);
     let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
     if let Some(trace) = order.0.trace.take() {
-        eprintln!("{}", Failure::describe(&trace).join("\n"));
+        eprintln!("{}", describe(&trace).join("\n"));
     }
     if let Err(panic) = outcome {
         resume_unwind(panic);
@@ -221,7 +220,7 @@ impl<'a> Search<'a> {
         while let Some(job) = self.next_job() {
             let order = Order::new(self.scope, job.strategy(&self.scope.limits), None);
             let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&order)));
-            crate::simulation::tally::take_totals();
+            crate::simulation::tally::take_record();
             let trace = order.0.trace.take();
             self.record_outcome(&job, trace, outcome.err());
         }
