@@ -3,9 +3,7 @@
 //! A change as small as a debug print alters the program's random numbers and thread scheduling, so a seed that failed
 //! may pass although the bug is still there.
 
-use std::ops::ControlFlow;
 use std::path::Path;
-use std::sync::Mutex;
 
 use anyhow::Result;
 use eddy_bench::host::{Interrupted, Interrupts};
@@ -15,7 +13,7 @@ use super::run_in_memory;
 use crate::report::{RunDirectory, find_runs};
 use crate::results::StoredRun;
 use crate::seed::Seed;
-use crate::simulation::{Reduction, on_all_cores};
+use crate::simulation::{Reduction, find_on_all_cores};
 use crate::spec::{TestSpec, command_line, stamp};
 
 /// The number of variations to try. A variation repeats a run with different random numbers for the nodes. If a bug
@@ -44,27 +42,14 @@ pub(super) fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Opti
          Any change can shift the nodes' random numbers and thread order, so Eddy tries the same requests and faults \
          with {VARIATION_COUNT} others."
     ));
-    let failing_variations = Mutex::new(Vec::new());
-    on_all_cores(1..=VARIATION_COUNT, |number| {
-        match run_in_memory(&variation(spec, number), seed) {
-            Ok(result) if result.flaw().is_none() => ControlFlow::Continue(()),
-            _ => {
-                failing_variations
-                    .lock()
-                    .expect("a push does not panic")
-                    .push(number);
-                ControlFlow::Break(())
-            }
-        }
+    let first_failing = find_on_all_cores(1..=VARIATION_COUNT, |number| {
+        let passes = run_in_memory(&variation(spec, number), seed)
+            .is_ok_and(|result| result.flaw().is_none());
+        (!passes).then_some(number)
     });
     if Interrupts::watch()?.arrived() {
         return Err(Interrupted.into());
     }
-    let first_failing = failing_variations
-        .into_inner()
-        .expect("a push does not panic")
-        .into_iter()
-        .min();
     match first_failing {
         Some(number) => eprint_line(format_args!(
             "The bug is still there: variation {number} fails. This is its run.\n"

@@ -83,7 +83,7 @@ pub use tally::Totals;
 pub use {
     crate::decisions::Kept,
     difference::first_differing_message,
-    parallel::on_all_cores,
+    parallel::find_on_all_cores,
     reduction::Reduction,
     same_failure::is_same_failure,
     shard::{Shard, ShardResult},

@@ -1,28 +1,35 @@
 //! Runs independent jobs on all cores.
 
-use std::ops::ControlFlow;
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::thread;
 
-/// Calls `work` for each job, using all cores, until no jobs are left or `work` returns `Break`.
+/// Calls `work` for each job, using all cores, until `work` returns a value. Returns the value of the earliest such
+/// job.
 ///
-/// Jobs start in order, and every started job runs to completion. If a job returns `Break`, all earlier jobs have
-/// therefore run by the end, regardless of thread scheduling.
-pub fn on_all_cores<T>(
+/// Jobs start in order, and every started job runs to completion, so the result does not depend on thread scheduling.
+pub fn find_on_all_cores<T, R: Send>(
     jobs: impl Iterator<Item = T> + Send,
-    work: impl Fn(T) -> ControlFlow<()> + Sync,
-) {
+    work: impl Fn(T) -> Option<R> + Sync,
+) -> Option<R> {
     const NOT_POISONED: &str = "the lock is not held while a job runs";
     let jobs_max = jobs.size_hint().1.unwrap_or(usize::MAX);
-    let queue = Mutex::new(Some(jobs));
+    let queue = Mutex::new(Some(jobs.enumerate()));
+    let values = Mutex::new(BTreeMap::new());
     let next_job = || queue.lock().expect(NOT_POISONED).as_mut()?.next();
     on_each_core(jobs_max, || {
-        while let Some(job) = next_job() {
-            if work(job).is_break() {
+        while let Some((index, job)) = next_job() {
+            if let Some(value) = work(job) {
                 *queue.lock().expect(NOT_POISONED) = None;
+                values.lock().expect(NOT_POISONED).insert(index, value);
             }
         }
     });
+    values
+        .into_inner()
+        .expect(NOT_POISONED)
+        .into_values()
+        .next()
 }
 
 /// Calls `work` in parallel on one thread per core, using at most `cores_max` threads.
@@ -48,16 +55,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn break_stops_the_queue_after_all_earlier_jobs() {
+    fn earliest_value_is_returned_after_all_earlier_jobs() {
         let finished_jobs = Mutex::new(BTreeSet::new());
-        on_all_cores(0u64.., |job| {
+        let value = find_on_all_cores(0u64.., |job| {
             assert!(finished_jobs.lock().unwrap().insert(job), "{job} ran twice");
-            if job >= 100 {
-                ControlFlow::Break(())
-            } else {
-                ControlFlow::Continue(())
-            }
+            (job >= 100).then_some(job)
         });
+        assert_eq!(value, Some(100));
         assert!(
             finished_jobs
                 .into_inner()

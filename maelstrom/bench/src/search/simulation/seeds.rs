@@ -10,19 +10,16 @@
 //! every failing run is replayed, and any difference is reported.
 
 use std::any::Any;
-use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
-use std::sync::mpsc::channel;
 
-use super::closure;
-use super::parallel::on_all_cores;
+use super::parallel::find_on_all_cores;
 use super::reduction::Reduction;
 use super::scenario::{Failure, NONDETERMINISM_HINT, Scenario};
 use super::shard::Shard;
 use super::shrink;
 use super::tally::{self, SeedRecord, Totals};
-use super::watchdog::Watchdog;
+use super::{closure, watchdog};
 use crate::panics;
 use crate::seed::Seed;
 
@@ -149,42 +146,21 @@ fn run_seeds(
 ) -> (Totals, Option<FailedSeed>) {
     const NOT_POISONED: &str = "the lock is not held while a scenario runs";
     let bar = reporter.progress_bar(seeds.len() as u64);
-    let totals_and_failure = Mutex::new((Totals::default(), None::<FailedSeed>));
-    let watchdog = Watchdog::default();
-    let run_seed = |seed| {
-        watchdog.add_seed(seed);
-        let outcome = catch_unwind(AssertUnwindSafe(|| scenario(Seed(seed))));
-        watchdog.remove_seed(seed);
+    let totals = Mutex::new(Totals::default());
+    let failed_seed = find_on_all_cores(seeds.iter().copied().map(Seed), |seed| {
+        let run_scenario = || catch_unwind(AssertUnwindSafe(|| scenario(seed)));
+        let outcome = watchdog::watch(run_scenario, || reporter.exit_on_hang(seed));
         bar.inc(1);
         let record = tally::take_record();
-        let (totals, failure) = &mut *totals_and_failure.lock().expect(NOT_POISONED);
-        totals.add(&record.totals);
-        let Err(panic) = outcome else {
-            return ControlFlow::Continue(());
-        };
-        if failure
-            .as_ref()
-            .is_none_or(|lowest_failure| Seed(seed) < lowest_failure.seed)
-        {
-            *failure = Some(FailedSeed {
-                seed: Seed(seed),
-                record,
-                panic,
-            });
-        }
-        ControlFlow::Break(())
-    };
-    let (done_sender, done_receiver) = channel();
-    std::thread::scope(|scope| {
-        scope.spawn(|| {
-            if let Some(seed) = watchdog.wait_for_stuck_seed(done_receiver) {
-                reporter.exit_on_hang(Seed(seed));
-            }
-        });
-        on_all_cores(seeds.iter().copied(), run_seed);
-        drop(done_sender);
+        totals.lock().expect(NOT_POISONED).add(&record.totals);
+        let panic = outcome.err()?;
+        Some(FailedSeed {
+            seed,
+            record,
+            panic,
+        })
     });
-    totals_and_failure.into_inner().expect(NOT_POISONED)
+    (totals.into_inner().expect(NOT_POISONED), failed_seed)
 }
 
 /// Parses an environment variable as a number. Returns `None` if the variable is unset, and panics if it is malformed.

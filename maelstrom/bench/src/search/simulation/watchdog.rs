@@ -6,9 +6,8 @@
 //! The watchdog counts its periodic checks instead of reading a clock, so that a suspended process is not mistaken for
 //! a hung one.
 
-use std::collections::BTreeMap;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::thread;
 use std::time::Duration;
 
 /// The interval between checks.
@@ -18,44 +17,20 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// takes a few seconds.
 const MAX_CHECKS: u32 = 120;
 
-/// Tracks the running seeds of a scenario, with the number of checks since each seed started.
-#[derive(Default)]
-pub(super) struct Watchdog(Mutex<BTreeMap<u64, u32>>);
+/// Calls `work`. If `work` seems stuck, calls `on_hang` on another thread.
+pub(super) fn watch<T>(work: impl FnOnce() -> T, on_hang: impl FnOnce() + Send) -> T {
+    let (done_sender, done_receiver) = channel();
+    thread::scope(|scope| {
+        scope.spawn(move || is_stuck(&done_receiver, CHECK_INTERVAL).then(on_hang));
+        // Dropping the sender ends the watch, even if `work` panics.
+        let _done_sender = done_sender;
+        work()
+    })
+}
 
-impl Watchdog {
-    /// Starts watching a seed.
-    pub(super) fn add_seed(&self, seed: u64) {
-        self.running_seeds().insert(seed, 0);
-    }
-
-    /// Stops watching a seed that finished or panicked.
-    pub(super) fn remove_seed(&self, seed: u64) {
-        self.running_seeds().remove(&seed);
-    }
-
-    /// Waits until a seed is stuck and returns it. Returns `None` once the sender of `done_receiver` is dropped.
-    pub(super) fn wait_for_stuck_seed(&self, done_receiver: Receiver<()>) -> Option<u64> {
-        while done_receiver.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            if let Some(seed) = self.tick() {
-                return Some(seed);
-            }
-        }
-        None
-    }
-
-    /// Increments the check count of every running seed. Returns a seed that has exceeded the limit, if any.
-    fn tick(&self) -> Option<u64> {
-        let mut running_seeds = self.running_seeds();
-        running_seeds.values_mut().for_each(|checks| *checks += 1);
-        let stuck_entry = running_seeds
-            .iter()
-            .find(|(_, checks)| **checks > MAX_CHECKS);
-        stuck_entry.map(|(seed, _)| *seed)
-    }
-
-    fn running_seeds(&self) -> MutexGuard<'_, BTreeMap<u64, u32>> {
-        self.0.lock().expect("watching does not panic")
-    }
+/// Waits until the sender of `done_receiver` is dropped. Returns `true` if that takes too many checks.
+fn is_stuck(done_receiver: &Receiver<()>, interval: Duration) -> bool {
+    (0..=MAX_CHECKS).all(|_| done_receiver.recv_timeout(interval) == Err(RecvTimeoutError::Timeout))
 }
 
 #[cfg(test)]
@@ -63,15 +38,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seed_is_stuck_after_max_checks() {
-        let watchdog = Watchdog::default();
-        watchdog.add_seed(7);
-        for _ in 0..MAX_CHECKS {
-            assert_eq!(watchdog.tick(), None);
-        }
-        watchdog.add_seed(8);
-        assert_eq!(watchdog.tick(), Some(7));
-        watchdog.remove_seed(7);
-        assert_eq!(watchdog.tick(), None);
+    fn seed_is_stuck_after_max_checks_unless_it_is_done() {
+        let (done_sender, done_receiver) = channel();
+        assert!(is_stuck(&done_receiver, Duration::ZERO));
+        drop(done_sender);
+        assert!(!is_stuck(&done_receiver, CHECK_INTERVAL));
     }
 }
