@@ -206,7 +206,7 @@ pub fn run_and_check(
 /// Checks the recorded history of a run.
 fn check_history(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> Results {
     let history = &outcome.history;
-    let net = outcome.journal.to_edn(outcome.operations());
+    let net = outcome.net_stats();
     let mut results = check::check(history, &*run.test.workload, &run.settings, Some(net));
     if is_interrupted {
         results.interrupt(outcome.ended_at);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{Recovery, Warning};
 use crate::decisions::DecisionCounts;
+use crate::edn::Value;
 use crate::history::History;
 use crate::nemesis::Moves;
 use crate::net::{FaultCounts, Journal};
@@ -45,6 +46,11 @@ impl Outcome {
     /// Returns the number of operations that the clients invoked, which is the denominator of msgs/op.
     pub fn operations(&self) -> usize {
         self.history.pairs().count()
+    }
+
+    /// Returns the `:net` section of the results.
+    pub fn net_stats(&self) -> Value {
+        self.journal.to_edn(self.operations())
     }
 
     /// Returns the number of protocol violations by nodes.

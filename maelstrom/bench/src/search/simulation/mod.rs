@@ -100,7 +100,6 @@ use crate::steering;
 use crate::workload::Settings;
 
 use explore::Order;
-use run::StartedRun;
 use script::Script;
 
 /// Returns a duration in milliseconds.
@@ -444,12 +443,9 @@ impl<L> Builder<L> {
             ..Plan::new(load.workload, settings, self.seed)
         };
         self.reduction.filter(&mut plan);
-        let mut started_run = StartedRun::new(&plan, description);
-        if self.recording == Recording::All {
-            started_run.log_messages(&mut plan);
-        }
+        let check = Run::prepare(&mut plan, description, self.recording == Recording::All);
         let check_outcome = move |outcome: Outcome, virtual_time| {
-            let run = started_run.check(outcome, virtual_time);
+            let run = check(outcome, virtual_time);
             tally::record_run_end(&run);
             run
         };

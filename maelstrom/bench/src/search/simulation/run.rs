@@ -36,60 +36,6 @@ pub struct Run {
     pub(super) has_fault_scripts: bool,
 }
 
-/// The parameters of a run, saved before it starts.
-pub(super) struct StartedRun {
-    seed: Seed,
-    description: String,
-    settings: Settings,
-    workload: AnyWorkload,
-    messages: Option<MemoryLog>,
-    has_scripted_clients: bool,
-}
-
-impl StartedRun {
-    /// Copies the run's parameters from `plan`.
-    pub(super) fn new(plan: &Plan, description: String) -> StartedRun {
-        StartedRun {
-            seed: plan.seed,
-            description,
-            settings: plan.settings.clone(),
-            workload: plan.workload.clone(),
-            messages: None,
-            has_scripted_clients: plan.generator.is_some(),
-        }
-    }
-
-    /// Configures `plan` to keep all messages and log lines in memory.
-    pub(super) fn log_messages(&mut self, plan: &mut Plan) {
-        let log = self.messages.insert(MemoryLog::default());
-        plan.message_log = Some(MessageLog::new(log.clone()));
-        plan.keeps_log = true;
-    }
-
-    /// Checks the outcome of the run, which took `virtual_time`.
-    pub(super) fn check(self, outcome: Outcome, virtual_time: Duration) -> Run {
-        let net_stats = outcome.journal.to_edn(outcome.operations());
-        let results = check::check(
-            &outcome.history,
-            &*self.workload,
-            &self.settings,
-            Some(net_stats),
-        );
-        Run {
-            seed: self.seed,
-            description: self.description,
-            settings: self.settings,
-            workload: self.workload,
-            outcome,
-            results,
-            virtual_time,
-            messages: self.messages,
-            has_scripted_clients: self.has_scripted_clients,
-            has_fault_scripts: false,
-        }
-    }
-}
-
 /// A log that is kept in memory.
 #[derive(Clone, Default)]
 pub(super) struct MemoryLog(Rc<RefCell<Vec<u8>>>);
@@ -111,17 +57,49 @@ fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&
 }
 
 impl Run {
+    /// Prepares `plan` for a run, which keeps all messages and log lines in memory if `logs_messages` is set. Returns a
+    /// function that checks the outcome. That function also takes the elapsed virtual time.
+    pub(super) fn prepare(
+        plan: &mut Plan,
+        description: String,
+        logs_messages: bool,
+    ) -> impl FnOnce(Outcome, Duration) -> Run + use<> {
+        let messages = logs_messages.then(MemoryLog::default);
+        if let Some(log) = &messages {
+            plan.message_log = Some(MessageLog::new(log.clone()));
+            plan.keeps_log = true;
+        }
+        let (workload, settings) = (plan.workload.clone(), plan.settings.clone());
+        let (seed, has_scripted_clients) = (plan.seed, plan.generator.is_some());
+        move |outcome, virtual_time| Run {
+            results: check::check(
+                &outcome.history,
+                &*workload,
+                &settings,
+                Some(outcome.net_stats()),
+            ),
+            seed,
+            description,
+            settings,
+            workload,
+            outcome,
+            virtual_time,
+            messages,
+            has_scripted_clients,
+            has_fault_scripts: false,
+        }
+    }
+
     /// Executes a plan on any host and checks the outcome. All messages are kept in memory.
     #[doc(hidden)]
     pub fn perform(mut plan: Plan, mut host: impl Host, description: String) -> Run {
-        let mut started_run = StartedRun::new(&plan, description);
-        started_run.log_messages(&mut plan);
+        let check_outcome = Run::prepare(&mut plan, description, true);
         let outcome = runner::run(plan, &mut host, &mut NoopObserver);
         let virtual_time = host.now();
         // Drop the host before checking. The host may have pinned this thread to one core, but the checkers use all
         // cores.
         drop(host);
-        started_run.check(outcome, virtual_time)
+        check_outcome(outcome, virtual_time)
     }
 
     /// Converts a fatal failure into an error, and otherwise returns the run unchanged. `is_fatal` decides which
