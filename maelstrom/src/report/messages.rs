@@ -3,8 +3,7 @@
 //! The page embeds its data as compressed columns, so it needs only a browser. The JavaScript modules in
 //! `assets/player` draw the cluster, the time bar and the messages.
 
-use eddy_bench::recording::{Recording, Sources};
-use eddy_bench::trace::{Log, StateLog};
+use eddy_bench::recording::Recording;
 use maud::{Markup, PreEscaped, html};
 
 use super::modules::{self, Module};
@@ -40,16 +39,13 @@ pub(crate) fn render_player_page(
 }
 
 /// Renders a run's `messages.html`.
-pub(super) fn render_page(sources: &Sources<'_, '_>, states: &StateLog, log: &Log) -> String {
-    let [columns, bodies] = Recording::new(sources)
-        .with_states(states)
-        .with_log(log)
-        .packed();
+pub(super) fn render_page(workload: &str, recording: &Recording<'_>) -> String {
+    let [columns, bodies] = recording.packed();
     let data = html! {
         script #data type="application/octet-stream" { (PreEscaped(columns)) }
         script #bodies type="application/octet-stream" { (PreEscaped(bodies)) }
     };
-    let title = format!("Player · {}", sources.workload);
+    let title = format!("Player · {workload}");
     let nav = page::nav("messages.html", true);
     render_player_page(&title, &nav, &data, "page.js", &[])
 }

@@ -48,7 +48,7 @@ pub use browse::Browser;
 pub(crate) use browse::percent_decode;
 pub use compare::Comparison;
 use eddy_bench::explanation::{Explanation, paths};
-use eddy_bench::recording;
+use eddy_bench::recording::Recording;
 pub use eddy_bench::store::{
     LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunResults, RunState, RunSummary,
 };
@@ -112,6 +112,7 @@ pub fn draw(
     let all_contradictions = results
         .as_deref()
         .map_or_else(Vec::new, contradictions::from_results);
+    let explanation = results.as_deref().and_then(Results::explained);
     let anomalies = results.as_deref().map(anomalous_operations);
     let inputs = PageInputs {
         summary,
@@ -149,17 +150,13 @@ pub fn draw(
             (write_result, plots.map(|plot| plot(&timings, faults)))
         });
         let player = messages.map(|table| {
-            let player_sources = recording::Sources {
-                workload,
-                history,
-                table,
-                faults,
-                contradictions: &all_contradictions,
-                logs: &nodes_with_logs(directory),
-            };
+            let recording =
+                Recording::new(workload, history, table, explanation, &all_contradictions)
+                    .with_states(&states)
+                    .with_log(&log, nodes_with_logs(directory));
             write_file(
                 "messages.html",
-                &messages::render_page(&player_sources, &states, &log),
+                &messages::render_page(workload, &recording),
             )
         });
         let (timeline_result, plots) = operations_thread.join().expect("drawing does not panic");

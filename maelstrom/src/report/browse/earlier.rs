@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use eddy_bench::recording::Sources;
+use eddy_bench::recording::Recording;
 use eddy_bench::trace::fault_intervals;
 
 use crate::report::links::Links;
@@ -27,8 +27,6 @@ fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
     let record = run.record()?.context("the run has no record")?;
     let history = run.history()?;
     let table = read_table(&run.file(MESSAGES_FILE))?;
-    let links = Links::new(&history, Some(&table));
-    let faults = fault_intervals(&history);
     let results = run.results_json().unwrap_or_default();
     let stored_contradictions = contradictions::from_json(&results);
     if name == "timeline.html" {
@@ -39,22 +37,19 @@ fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
         return Ok(timeline::render_page(
             &record.workload,
             &history,
-            &faults,
+            &fault_intervals(&history),
             &cited_operations,
-            &links,
+            &Links::new(&history, Some(&table)),
         ));
     }
-    let sources = Sources {
-        workload: &record.workload,
-        history: &history,
-        table: &table,
-        faults: &faults,
-        contradictions: &stored_contradictions,
-        logs: &nodes_with_logs(run.path()),
-    };
-    Ok(messages::render_page(
-        &sources,
-        &run.states()?,
-        &run.node_log()?,
-    ))
+    let recording = Recording::new(
+        &record.workload,
+        &history,
+        &table,
+        None,
+        &stored_contradictions,
+    )
+    .with_states(&run.states()?)
+    .with_log(&run.node_log()?, nodes_with_logs(run.path()));
+    Ok(messages::render_page(&record.workload, &recording))
 }

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value as Json, json};
 
-use crate::check::Results;
+use crate::check::Finding;
 use crate::explanation::{Event, Explanation};
 use crate::history::{History, Operation};
 use crate::text::floor_char_boundary;
@@ -47,68 +47,6 @@ const MAX_LOG_BYTES: usize = 20 << 20;
 /// The maximum number of message body bytes to search for value fields. The search must be fast, because the book
 /// repeats it after every command.
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
-
-/// The inputs of a recording.
-pub struct Sources<'a, 'm> {
-    /// The name of the workload.
-    pub workload: &'a str,
-    /// The operations of the clients.
-    pub history: &'a History,
-    /// The messages.
-    pub table: &'a MessageTable,
-    /// The intervals during which faults were active.
-    pub faults: &'m [FaultInterval],
-    /// The anomalies, with the most important first.
-    pub contradictions: &'m [Contradiction],
-    /// The nodes whose log files are stored next to the page.
-    pub logs: &'m [String],
-}
-
-/// A set of operations that together show an anomaly.
-#[derive(Debug)]
-pub struct Contradiction {
-    /// The name, such as `lost elements` or `G0`.
-    pub name: String,
-    /// The description of the anomaly.
-    pub text: String,
-    /// The operations, as indices into the history.
-    pub operations: Vec<usize>,
-    /// The events that led to the anomaly, if they could be reconstructed.
-    pub events: Vec<Event>,
-}
-
-impl Contradiction {
-    /// Creates a contradiction from a checker's finding, without events.
-    pub fn new(name: String, text: String, operations: Vec<usize>) -> Contradiction {
-        Contradiction {
-            name,
-            text,
-            operations,
-            events: Vec::new(),
-        }
-    }
-
-    /// Creates a contradiction from an explanation, including its events.
-    pub fn of_explanation(explanation: &Explanation) -> Contradiction {
-        Contradiction {
-            events: explanation.events.clone(),
-            ..Contradiction::new(
-                explanation.anomaly.clone(),
-                explanation.headline(),
-                explanation.operations(),
-            )
-        }
-    }
-
-    fn to_json(&self) -> Json {
-        json!({
-            "anomaly": self.name,
-            "text": self.text,
-            "operations": self.operations,
-            "events": self.events.iter().map(event_json).collect::<Vec<_>>(),
-        })
-    }
-}
 
 /// A recorded run. If the run has too many messages, only the messages around its first anomaly are kept.
 pub struct Recording<'a> {
@@ -153,26 +91,39 @@ pub struct Columns<'a> {
 }
 
 impl<'a> Recording<'a> {
-    /// Builds the recording of a run.
-    pub fn new(sources: &Sources<'a, '_>) -> Recording<'a> {
-        let &Sources {
-            workload,
-            history,
-            table,
-            faults,
-            contradictions,
-            logs,
-        } = sources;
-        let time_us = |index: usize| history.get(index).map(|op| op.time.as_micros() as i64);
-        let evidence_indices = contradictions
+    /// Builds the recording of a run. The explanation, if there is one, is listed as the first anomaly. `findings` are
+    /// the other anomalies, with the most important first.
+    pub fn new(
+        workload: &'a str,
+        history: &'a History,
+        table: &'a MessageTable,
+        explanation: Option<&Explanation>,
+        findings: &[Finding],
+    ) -> Recording<'a> {
+        let explained_anomaly = explanation.map(|explanation| {
+            Finding::new(
+                &explanation.anomaly,
+                explanation.headline(),
+                explanation.operations(),
+            )
+        });
+        let anomalies: Vec<&Finding> = explained_anomaly.iter().chain(findings).collect();
+        let mut findings: Vec<Json> = anomalies
             .iter()
-            .flat_map(|contradiction| &contradiction.operations);
-        let evidence_indices: BTreeSet<usize> = evidence_indices.copied().collect();
-        let first_anomaly_operations = contradictions
+            .map(|finding| finding_json(finding))
+            .collect();
+        if let Some(explanation) = explanation {
+            findings[0]["events"] = explanation.events.iter().map(event_json).collect();
+        }
+        let evidence_indices = anomalies
+            .iter()
+            .flat_map(|finding| &finding.operations)
+            .copied()
+            .collect();
+        let time_us = |index: &usize| history.get(*index).map(|op| op.time.as_micros() as i64);
+        let focus_us = anomalies
             .first()
-            .map(|contradiction| &contradiction.operations);
-        let focus_us = first_anomaly_operations
-            .and_then(|operations| operations.iter().copied().filter_map(time_us).max());
+            .and_then(|finding| finding.operations.iter().filter_map(time_us).max());
         let range = visible_rows(&table.rows, focus_us);
         let rows = &table.rows[range];
         let display_order = table.order();
@@ -209,9 +160,12 @@ impl<'a> Recording<'a> {
             },
             operations,
             functions,
-            faults: faults.iter().map(fault_json_with_blocked_links).collect(),
-            findings: contradictions.iter().map(Contradiction::to_json).collect(),
-            logs: logs.to_vec(),
+            faults: fault_intervals(history)
+                .iter()
+                .map(fault_json_with_blocked_links)
+                .collect(),
+            findings,
+            logs: Vec::new(),
             value_fields: value_fields(workload, table),
             hidden: table.rows.len() - rows.len(),
             end: end.as_micros() as i64,
@@ -236,33 +190,6 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// Builds the recording of a checked run that was not stored on disk. The explanation, if there is one, is listed
-    /// as the first anomaly.
-    pub(crate) fn of_results(
-        workload: &'a str,
-        results: &Results,
-        history: &'a History,
-        table: &'a MessageTable,
-        explanation: Option<&Explanation>,
-    ) -> Recording<'a> {
-        let main_anomaly = explanation.map(Contradiction::of_explanation);
-        let other_anomalies = results
-            .findings()
-            .into_iter()
-            .map(|finding| Contradiction::new(finding.anomaly, finding.text, finding.operations));
-        Recording::new(&Sources {
-            workload,
-            history,
-            table,
-            faults: &fault_intervals(history),
-            contradictions: &main_anomaly
-                .into_iter()
-                .chain(other_anomalies)
-                .collect::<Vec<_>>(),
-            logs: &[],
-        })
-    }
-
     /// Returns the columns and the bodies, compressed and base64-encoded for embedding in a page.
     pub fn packed(&self) -> [String; 2] {
         [
@@ -271,8 +198,10 @@ impl<'a> Recording<'a> {
         ]
     }
 
-    /// Adds the log lines, starting at the first message on the page, up to the size limits.
-    pub fn with_log(mut self, log: &Log) -> Recording<'a> {
+    /// Adds the log lines, starting at the first message on the page, up to the size limits. `nodes_with_files` names
+    /// the nodes whose log files are stored next to the page.
+    pub fn with_log(mut self, log: &Log, nodes_with_files: Vec<String>) -> Recording<'a> {
+        self.columns.logs = nodes_with_files;
         let first_message_id = self.columns.messages.rows.first().map_or(0, |row| row.id);
         let mut bytes = 0;
         let is_within_limit = |line: &&LogLine| {
@@ -354,6 +283,11 @@ pub fn shown_fault(fault: &FaultInterval) -> Json {
         "where": fault.place,
         "nodes": fault.nodes,
     })
+}
+
+/// Returns an anomaly as JSON for the page, without the events that led to it.
+fn finding_json(finding: &Finding) -> Json {
+    json!({ "anomaly": finding.anomaly, "text": finding.text, "operations": finding.operations, "events": [] })
 }
 
 /// Returns an explanation's event as JSON for the page.

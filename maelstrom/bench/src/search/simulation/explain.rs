@@ -62,13 +62,8 @@ impl<'a> Recording<'a> {
         table: &'a MessageTable,
         explanation: Option<&Explanation>,
     ) -> Recording<'a> {
-        Recording::of_results(
-            run.workload(),
-            run.results(),
-            run.history(),
-            table,
-            explanation,
-        )
-        .with_states(&StateLog::of(run.states()))
+        let findings = run.results().findings();
+        Recording::new(run.workload(), run.history(), table, explanation, &findings)
+            .with_states(&StateLog::of(run.states()))
     }
 }
