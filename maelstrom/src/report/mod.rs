@@ -50,7 +50,7 @@ pub use compare::Comparison;
 use eddy_bench::explanation::{Explanation, paths};
 use eddy_bench::recording::Recording;
 pub use eddy_bench::store::{
-    LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunResults, RunState, RunSummary,
+    LineStream, MESSAGES_FILE, RunDirectory, RunRecord, RunState, RunSummary,
 };
 use eddy_bench::trace::{FaultInterval, fault_intervals};
 pub use eddy_bench::trace::{MessageRow, MessageTable};
@@ -64,6 +64,7 @@ use self::links::Links;
 use crate::check::Results;
 use crate::edn::Value;
 use crate::history::History;
+use crate::net::Journal;
 
 /// The data from which all pages of a run are rendered.
 struct PageInputs<'a> {
@@ -91,7 +92,12 @@ pub fn write(
     summary: &RunSummary<'_>,
     mut results: Option<&mut Results>,
 ) -> Vec<String> {
-    let (messages, mut warnings) = explain(directory, summary, results.as_deref_mut());
+    let (messages, mut warnings) = explain(
+        directory,
+        summary.history,
+        summary.journal,
+        results.as_deref_mut(),
+    );
     warnings.extend(draw(directory, summary, messages.as_ref(), results, &[]));
     warnings
 }
@@ -205,12 +211,13 @@ pub fn draw(
 /// results. Returns the messages, and a warning if the messages cannot be read.
 pub fn explain(
     directory: &Path,
-    summary: &RunSummary<'_>,
+    history: &History,
+    journal: Option<&Journal>,
     results: Option<&mut Results>,
 ) -> (Option<MessageTable>, Vec<String>) {
     let mut warnings = Vec::new();
-    let messages = match read_messages(directory, summary.history) {
-        Ok(messages) => messages.or_else(|| summary.journal.map(MessageTable::of_journal)),
+    let messages = match read_messages(directory, history) {
+        Ok(messages) => messages.or_else(|| journal.map(MessageTable::of_journal)),
         Err(error) => {
             warnings.push(format!("the messages cannot be read: {error:#}"));
             None
@@ -220,11 +227,11 @@ pub fn explain(
         // Use the message log only if it is complete. A truncated log cannot prove a cause such as "the value was never
         // sent again".
         let complete_log = messages.as_ref().filter(|table| !table.is_truncated());
-        results.explain(summary.history, complete_log);
+        results.explain(history, complete_log);
         // Ignore read errors here. They are reported when the pages are written.
         results.show_states(&RunDirectory::open(directory).states().unwrap_or_default());
         let log = RunDirectory::open(directory).node_log();
-        results.quote_log(summary.history, &log.unwrap_or_default());
+        results.quote_log(history, &log.unwrap_or_default());
         // Trace how values traveled between nodes only if the explanation names a cause. If it names none, then either
         // Eddy could not trace the values, or a replay refuted the suspected cause.
         let has_cause = results
@@ -232,7 +239,7 @@ pub fn explain(
             .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
         if let Some(table) = complete_log.filter(|_| has_cause) {
             let values = results.workload().values_to_trace();
-            for path in paths(summary.history, table, &values) {
+            for path in paths(history, table, &values) {
                 results.explain_further(Some(path));
             }
         }

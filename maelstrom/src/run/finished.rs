@@ -7,7 +7,7 @@ use super::console::Console;
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::net::Journal;
-use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunResults, RunSummary};
+use crate::report::{self, MessageTable, RunDirectory, RunRecord, RunSummary};
 use eddy_bench::explanation::Replay;
 use eddy_bench::host::Interrupts;
 use eddy_bench::runner::{Recovery, Warning, WarningKind};
@@ -50,15 +50,15 @@ impl Finished {
 
     /// Returns the content of `results.json`.
     pub fn to_json(&self) -> serde_json::Value {
-        let page = self.page();
-        let run_results = RunResults {
-            results: &self.results,
-            history: &self.history,
-            record: Some(&self.record),
+        self.summary()
+            .results_json(&self.results, Some(&self.record), self.page().as_deref())
+    }
+
+    pub(super) fn summary(&self) -> RunSummary<'_> {
+        RunSummary {
             warnings: &self.warnings,
-            page: page.as_deref(),
-        };
-        run_results.to_json()
+            ..RunSummary::of(&self.record, &self.history)
+        }
     }
 
     /// Writes the results.
@@ -93,7 +93,6 @@ impl CheckedRun {
         let Finished {
             results,
             history,
-            record,
             warnings,
             ..
         } = &mut self.finished;
@@ -103,11 +102,7 @@ impl CheckedRun {
         if results.workload().verdict() != Verdict::Invalid || is_nondeterministic {
             return;
         }
-        let (messages, _) = report::explain(
-            self.directory.path(),
-            &RunSummary::of(record, history),
-            None,
-        );
+        let (messages, _) = report::explain(self.directory.path(), history, None, None);
         if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
             self.console.info("Looking for the cause");
             results.explain_by_replay(history, &messages, replay);
@@ -126,12 +121,9 @@ impl CheckedRun {
             ..
         } = self;
         if finished.results.verdict() != Verdict::Valid && !skips_messages {
-            let summary = RunSummary {
-                journal: Some(journal),
-                ..RunSummary::of(&finished.record, &finished.history)
-            };
             let results = Some(&mut finished.results);
-            let (message_table, warnings) = report::explain(directory.path(), &summary, results);
+            let (message_table, warnings) =
+                report::explain(directory.path(), &finished.history, Some(journal), results);
             *messages = message_table;
             finished.write_errors.extend(warnings);
         }
@@ -188,7 +180,7 @@ impl CheckedRun {
                     );
                     (None, vec![note])
                 }
-                None => report::explain(directory.path(), &summary, None),
+                None => report::explain(directory.path(), history, Some(&journal), None),
             };
             write_errors.extend(report::draw(
                 directory.path(),

@@ -34,11 +34,9 @@ const WARNINGS_MAX: usize = 4;
 
 /// The summary of a checked run or history.
 pub struct Summary<'a> {
-    /// The parameters and the history of the run.
+    /// The parameters, the history and the warnings of the run.
     pub run: &'a RunSummary<'a>,
     pub results: &'a Results,
-    /// The warnings, which are independent of the verdict.
-    pub warnings: &'a [Warning],
     /// Other problems, such as files that could not be written.
     pub problems: &'a [String],
     /// The path of the run's HTML report, if there is one.
@@ -51,9 +49,8 @@ impl Finished {
     /// Prints the results of the run.
     pub fn print(&self, output: Output) {
         let summary = Summary {
-            run: &RunSummary::of(&self.record, &self.history),
+            run: &self.summary(),
             results: &self.results,
-            warnings: &self.warnings,
             problems: &self.write_errors,
             page: self.page(),
             directory: Some(&self.directory),
@@ -126,7 +123,7 @@ impl Summary<'_> {
     /// Returns the lines after the explanation: the warnings, the suggested next step, and Maelstrom's verdict line.
     fn closing_lines(&self, verdict: Verdict) -> Vec<String> {
         let warnings = [
-            summarize_by_kind(self.warnings),
+            summarize_by_kind(self.run.warnings),
             self.problems.to_vec(),
             self.results.remarks(),
         ]
@@ -172,6 +169,7 @@ impl Summary<'_> {
     /// If a warning proves a bug but the verdict is not `Invalid`, returns a line that reports the bug.
     fn bug_line(&self) -> Option<String> {
         let bug = self
+            .run
             .warnings
             .iter()
             .find(|warning| warning.kind.proves_bug())?;
@@ -317,12 +315,11 @@ mod tests {
             history: &history,
             journal: None,
             failure: None,
-            warnings: &[],
+            warnings,
         };
         let summary = Summary {
             run: &run,
             results: &results,
-            warnings,
             problems,
             page: Some("store/index.html".into()),
             directory: Some(Path::new("store")),

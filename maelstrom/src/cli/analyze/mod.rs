@@ -15,7 +15,7 @@ use super::usage;
 use crate::Workbench;
 use crate::check::{self, Availability};
 use crate::history;
-use crate::report::{self, MESSAGES_FILE, RunDirectory, RunResults, RunSummary};
+use crate::report::{self, MESSAGES_FILE, RunDirectory, RunSummary};
 use crate::run::Summary;
 use crate::spec::Output;
 use eddy_bench::stderr::eprint_line;
@@ -103,7 +103,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .transpose()?;
     // The explanation comes from the run's own messages, if it has any.
     let source_dir = directory.unwrap_or(Path::new(""));
-    let (messages, mut problems) = report::explain(source_dir, &summary, Some(&mut results));
+    let (messages, mut problems) = report::explain(source_dir, &history, None, Some(&mut results));
     if let Some(report_dir) = &report_dir {
         problems.extend(copy_run_logs(input.run.as_ref(), report_dir));
         let (messages, results) = (messages.as_ref(), Some(&mut results));
@@ -118,16 +118,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     let page = report_dir
         .as_ref()
         .map(|report_dir| report_dir.file("index.html"));
-    let json = || {
-        let run_results = RunResults {
-            results: &results,
-            history: &history,
-            record,
-            warnings: &warnings,
-            page: page.as_deref(),
-        };
-        run_results.to_json()
-    };
+    let json = || summary.results_json(&results, record, page.as_deref());
     if let Some(report_dir) = &report_dir {
         problems.extend(report_dir.write_results(&results, &json()));
     }
@@ -141,7 +132,6 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
     let console_summary = Summary {
         run: &summary,
         results: &results,
-        warnings: &warnings,
         problems: &problems,
         page: page.clone().or_else(|| {
             let stored_page = directory?.join("index.html");

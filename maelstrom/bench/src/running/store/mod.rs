@@ -37,7 +37,6 @@ pub(crate) use lookup::anomalies;
 pub use lookup::{failed_checkers, stable_latency, value_at};
 pub use pages::{DrawPages, LOGS_FILE, MESSAGES_FILE, RunSummary, STATES_FILE};
 pub use record::RunRecord;
-pub use results::RunResults;
 pub use stream::LineStream;
 pub use upstream::{MAELSTROM_STORE, MaelstromFailure};
 

@@ -5,11 +5,10 @@ use std::path::Path;
 
 use serde_json::{Value as Json, json};
 
-use super::RunRecord;
+use super::{RunRecord, RunSummary};
 use crate::check::explanation::Explanation;
 use crate::check::{Finding, Results, Verdict};
 use crate::edn::InOrder;
-use crate::history::History;
 use crate::metrics::Metrics;
 use crate::runner::Warning;
 
@@ -22,22 +21,7 @@ const QUANTILES: [(&str, f64); 5] = [
     ("max", 1.0),
 ];
 
-/// The inputs from which `results.json` is built.
-#[derive(Clone, Copy)]
-pub struct RunResults<'a> {
-    /// The results of the checkers.
-    pub results: &'a Results,
-    /// The operations of the clients.
-    pub history: &'a History,
-    /// The parameters of the run, if they are known.
-    pub record: Option<&'a RunRecord>,
-    /// Warnings for the user, independent of the verdict.
-    pub warnings: &'a [Warning],
-    /// The path of the run's HTML report, if there is one.
-    pub page: Option<&'a Path>,
-}
-
-impl RunResults<'_> {
+impl RunSummary<'_> {
     /// Returns the content of `results.json`, which is Maelstrom's results map plus these keys:
     ///
     /// | key | content |
@@ -52,24 +36,28 @@ impl RunResults<'_> {
     /// | `latencies` | latencies of successful operations, in ms: `all`, and `by-f` for each operation type |
     /// | `warnings` | the warnings, each with `kind`, `node`, `count` and `first` |
     /// | `page` | the path of the run's HTML report |
-    pub fn to_json(self) -> Json {
-        let mut json = self.results.to_json();
-        let metrics = Metrics::read(&self.results.to_edn(), self.history);
+    pub fn results_json(
+        &self,
+        results: &Results,
+        record: Option<&RunRecord>,
+        page: Option<&Path>,
+    ) -> Json {
+        let mut json = results.to_json();
+        let metrics = Metrics::read(&results.to_edn(), self.history);
         let metrics_by_name: BTreeMap<&str, f64> = metrics
             .values
             .iter()
             .map(|(metric, value)| (metric.name(), *value))
             .collect();
-        let record = self.record;
         let entries = [
-            ("verdict", self.results.verdict().name().into()),
-            ("interrupted", self.results.is_interrupted().into()),
-            ("explanation", self.explanation()),
+            ("verdict", results.verdict().name().into()),
+            ("interrupted", results.is_interrupted().into()),
+            ("explanation", explanation_to_json(results)),
             (
                 "story",
-                json!(self.results.explained().map(Explanation::to_json)),
+                json!(results.explained().map(Explanation::to_json)),
             ),
-            ("node-logs", self.node_logs()),
+            ("node-logs", node_logs(results)),
             ("seed", json!(record.map(|record| record.seed))),
             ("options", json!(record)),
             (
@@ -77,9 +65,9 @@ impl RunResults<'_> {
                 json!(record.and_then(|record| record.command.as_ref())),
             ),
             ("figures", json!(metrics_by_name)),
-            ("latencies", self.latencies()),
-            ("warnings", self.warnings()),
-            ("page", json!(self.page)),
+            ("latencies", self.latencies(results)),
+            ("warnings", self.warnings(results)),
+            ("page", json!(page)),
         ];
         for (key, value) in entries {
             json[key] = value;
@@ -87,17 +75,10 @@ impl RunResults<'_> {
         json
     }
 
-    fn node_logs(&self) -> Json {
-        let lines = self.results.log_excerpt().iter();
-        lines
-            .map(|line| json!({ "time-ms": line.at_us as f64 / 1000.0, "node": line.node, "text": line.text }))
-            .collect()
-    }
-
-    fn warnings(&self) -> Json {
+    fn warnings(&self, results: &Results) -> Json {
         let remark =
             |text: String| json!({ "kind": "remark", "node": null, "count": 1, "first": text });
-        let remarks = self.results.remarks().into_iter().map(remark);
+        let remarks = results.remarks().into_iter().map(remark);
         self.warnings
             .iter()
             .map(warning_to_json)
@@ -105,23 +86,13 @@ impl RunResults<'_> {
             .collect()
     }
 
-    fn explanation(&self) -> Json {
-        let findings = self.results.findings();
-        let text = self.results.explanation();
-        if text.is_none() && findings.is_empty() {
-            return Json::Null;
-        }
-        let findings: Json = findings.iter().map(finding_to_json).collect();
-        json!({ "text": text, "findings": findings })
-    }
-
-    fn latencies(&self) -> Json {
+    fn latencies(&self, results: &Results) -> Json {
         let quantiles_of = |f: Option<&str>| -> BTreeMap<&str, f64> {
             let latencies = self.history.ok_latencies(f);
             let quantile = |(name, quantile)| Some((name, latencies.quantile_ms(quantile)?));
             QUANTILES.into_iter().filter_map(quantile).collect()
         };
-        let functions = self.results.stats().by_f.keys();
+        let functions = results.stats().by_f.keys();
         let by_f: BTreeMap<&String, _> = functions.map(|f| (f, quantiles_of(Some(f)))).collect();
         json!({ "unit": "ms", "all": quantiles_of(None), "by-f": by_f })
     }
@@ -153,6 +124,23 @@ pub(super) fn unchecked_results(
         "page": null,
     });
     (edn, json)
+}
+
+fn node_logs(results: &Results) -> Json {
+    let lines = results.log_excerpt().iter();
+    lines
+            .map(|line| json!({ "time-ms": line.at_us as f64 / 1000.0, "node": line.node, "text": line.text }))
+            .collect()
+}
+
+fn explanation_to_json(results: &Results) -> Json {
+    let findings = results.findings();
+    let text = results.explanation();
+    if text.is_none() && findings.is_empty() {
+        return Json::Null;
+    }
+    let findings: Json = findings.iter().map(finding_to_json).collect();
+    json!({ "text": text, "findings": findings })
 }
 
 fn finding_to_json(finding: &Finding) -> Json {

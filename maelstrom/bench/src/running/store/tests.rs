@@ -210,14 +210,11 @@ fn results_json_includes_run_details() {
         first: "late".to_owned(),
     }];
     let record = echo_record();
-    let run_results = RunResults {
-        results: &results,
-        history: &history,
-        record: Some(&record),
+    let summary = RunSummary {
         warnings: &warnings,
-        page: Some(Path::new("store/index.html")),
+        ..RunSummary::of(&record, &history)
     };
-    let json = run_results.to_json();
+    let json = summary.results_json(&results, Some(&record), Some(Path::new("store/index.html")));
     assert_eq!(json["verdict"], "invalid");
     assert_eq!(json["interrupted"], true);
     assert_eq!(json["valid?"], false);

@@ -15,7 +15,7 @@ use crate::host::Host;
 use crate::net::{FaultCounts, Journal, MessageLog};
 use crate::runner::{self, NoopObserver, Outcome, Plan, Recovery, Warning};
 use crate::seed::Seed;
-use crate::store::{self, RunDirectory, RunRecord, RunResults, RunSummary};
+use crate::store::{self, RunDirectory, RunRecord, RunSummary};
 use crate::trace::{MessageTable, NodeState, StateLog};
 use crate::workload::{AnyWorkload, Settings};
 
@@ -375,14 +375,9 @@ impl Run {
             results.quote_log(history, &self.outcome.log);
             directory.file("results.json")
         };
-        let run_results = RunResults {
-            results: &results,
-            history,
-            record: Some(record),
-            warnings: self.warnings(),
-            page: render_pages.map(|_| &*output_path),
-        };
-        problems.extend(directory.write_results(&results, &run_results.to_json()));
+        let json =
+            summary.results_json(&results, Some(record), render_pages.map(|_| &*output_path));
+        problems.extend(directory.write_results(&results, &json));
         match problems.first() {
             Some(problem) => anyhow::bail!("{problem}"),
             None => Ok(output_path),
