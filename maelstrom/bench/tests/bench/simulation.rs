@@ -6,7 +6,7 @@ use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, Pause};
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Run, Simulation, for_each_seed, ms, secs};
-use eddy_bench::trace::{MessageTable, NodeState};
+use eddy_bench::trace::{MessageTable, NodeState, StateLog};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
@@ -117,7 +117,7 @@ fn watching_states_records_them_without_changing_the_run() {
     let directory = tempfile::tempdir().unwrap();
     let results_path = watched_run.write_report(directory.path()).unwrap();
     let states_file = std::fs::read(results_path.with_file_name("states.jsonl")).unwrap();
-    let states = NodeState::read_all(&states_file[..]).unwrap();
+    let states = Vec::from_iter(StateLog::read(&states_file[..]).unwrap().states());
     assert!(states.len() > 100, "only {} states", states.len());
     assert_eq!(states, watched_run.states());
     let messages = std::fs::read(results_path.with_file_name("messages.jsonl")).unwrap();

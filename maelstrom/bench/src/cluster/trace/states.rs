@@ -43,33 +43,6 @@ pub struct NodeState {
     pub state: String,
 }
 
-impl NodeState {
-    /// Returns the JSON object in a stderr line of the form `state {…}`, or `None` for any other line.
-    /// [`StateUpdate::in_log_line`] also recognizes changes.
-    pub fn in_log_line(line: &str) -> Option<&str> {
-        json_object(line.strip_prefix("state ")?)
-    }
-
-    /// Returns the header line of `states.jsonl` in format version 1, which has only full states.
-    pub fn header() -> String {
-        versioned::header(1)
-    }
-
-    /// Appends this state to `line` in the file's format, without a line break.
-    pub fn write_line(&self, line: &mut String) {
-        StateReport::from(self.clone()).write_line(line);
-    }
-
-    /// Reads `states.jsonl` and returns every state in full, which can take far more memory than the file.
-    ///
-    /// # Errors
-    ///
-    /// Returns the same errors as [`StateLog::read`].
-    pub fn read_all(file: impl BufRead) -> Result<Vec<NodeState>> {
-        Ok(StateLog::read(file)?.states().collect())
-    }
-}
-
 /// Returns the trimmed text if it is a JSON object.
 fn json_object(text: &str) -> Option<&str> {
     let text = text.trim();
@@ -92,7 +65,7 @@ impl StateUpdate {
         let rest = line.strip_prefix("state ")?;
         match rest.trim_start().strip_prefix(CHANGE_MARKER) {
             Some(change) => Some(StateUpdate::Change(json_object(change)?.to_owned())),
-            None => Some(StateUpdate::Whole(NodeState::in_log_line(line)?.to_owned())),
+            None => Some(StateUpdate::Whole(json_object(rest)?.to_owned())),
         }
     }
 
@@ -182,16 +155,6 @@ impl StateReport {
     }
 }
 
-impl From<NodeState> for StateReport {
-    fn from(NodeState { at_us, node, state }: NodeState) -> StateReport {
-        StateReport {
-            at_us,
-            node,
-            update: StateUpdate::Whole(state),
-        }
-    }
-}
-
 /// The state reports of all nodes of a run.
 #[derive(Clone, Debug, Default)]
 pub struct StateLog {
@@ -265,12 +228,17 @@ impl StateLog {
 
     /// Returns the lines of `states.jsonl` in format version 1, which has only full states.
     pub fn version_1_lines(&self) -> impl Iterator<Item = String> {
-        let lines = self.states().map(|state| {
-            let mut line = String::new();
-            state.write_line(&mut line);
+        let lines = self.states().map(|NodeState { at_us, node, state }| {
+            let (update, mut line) = (StateUpdate::Whole(state), String::new());
+            StateReport {
+                at_us,
+                node,
+                update,
+            }
+            .write_line(&mut line);
             line
         });
-        std::iter::once(NodeState::header()).chain(lines)
+        std::iter::once(versioned::header(1)).chain(lines)
     }
 }
 
@@ -325,7 +293,7 @@ mod tests {
         let text = "{\"version\":1}\n[-5,\"n0\",{\"term\": 2}]\n[7,\"n1\",{}]";
         let log = StateLog::read(text.as_bytes()).unwrap();
         assert!(log.version_1_lines().eq(text.lines()));
-        assert_eq!(NodeState::read_all(&b""[..]).unwrap(), []);
+        assert_eq!(StateLog::read(&b""[..]).unwrap().reports, []);
     }
 
     #[test]
