@@ -13,7 +13,7 @@ use super::harness_options::HarnessOptions;
 use super::usage;
 use crate::Workbench;
 use crate::exit::EXIT_CRASH;
-use crate::harness::{Harness, Request, Task};
+use crate::harness::{Harness, Task};
 use crate::results::{Bench, Reference, SuiteResult};
 use crate::spec::Seeds;
 use crate::suite::{Suite, directory_of_eddy};
@@ -76,11 +76,7 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     let tasks = build_tasks(options, suite, &steps, seeds, workbench).map_err(usage)?;
     let mut results = Vec::new();
     if !tasks.is_empty() {
-        let request = Request {
-            limits_messages: true,
-            ..options.harness.request(options.bench)
-        };
-        let harness = Harness::choose(&tasks, request, workbench)?;
+        let harness = Harness::choose(&tasks, options.harness.request(options.bench), workbench)?;
         eprint_line(&harness.announcement);
         results = harness.run()?;
     }

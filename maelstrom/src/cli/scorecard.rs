@@ -11,7 +11,7 @@ use super::harness_options::HarnessOptions;
 use super::usage;
 use crate::Workbench;
 use crate::exit::exit_code;
-use crate::harness::{Harness, Request, Task};
+use crate::harness::{Harness, Task};
 use crate::programs::{Program, Programs, Terminal};
 use crate::results::Bench;
 use crate::suite::Suite;
@@ -66,11 +66,7 @@ pub(super) struct ScorecardOptions {
 pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u8> {
     let challenges = selected_challenges(options).map_err(usage)?;
     let tasks = build_tasks(options, &challenges, workbench).map_err(usage)?;
-    let request = Request {
-        limits_messages: true,
-        ..options.harness.request(options.bench)
-    };
-    let harness = Harness::choose(&tasks, request, workbench)?;
+    let harness = Harness::choose(&tasks, options.harness.request(options.bench), workbench)?;
     eprint_line(&harness.announcement);
     let results = harness.run()?;
     let code = exit_code(&results);

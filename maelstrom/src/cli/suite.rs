@@ -161,7 +161,7 @@ pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
         .flat_map(BenchOption::benches)
         .copied();
     let request = Request {
-        prefers_maelstrom: true,
+        is_thorough: true,
         ..options.harness.request(benches)
     };
     let harness = Harness::choose(&tasks, request, workbench)?;

@@ -18,11 +18,9 @@ pub struct Request {
     pub benches: Vec<Bench>,
     /// The maximum number of concurrent runs, if the user set one.
     pub jobs: Option<u64>,
-    /// Whether to default to Maelstrom if the user has set it up. Maelstrom takes minutes where a simulation takes
-    /// seconds, so commands that must be fast do not set this flag.
-    pub prefers_maelstrom: bool,
-    /// Whether to abort a simulated run that far exceeds Fly.io's message limit. Such runs are the slowest.
-    pub limits_messages: bool,
+    /// Whether the command may take minutes. If so, it defaults to Maelstrom if the user has set it up. If not, it
+    /// aborts a simulated run that far exceeds Fly.io's message limit, because such runs are the slowest.
+    pub is_thorough: bool,
     /// Whether to hide the progress bar.
     pub is_quiet: bool,
 }
@@ -45,17 +43,68 @@ impl Harness {
     ///
     /// Returns a usage error if the requested harness cannot run here or does not support an option.
     pub fn choose(tasks: &[Task], request: Request, workbench: &Workbench) -> Result<Harness> {
-        let choice = Choice::of(tasks, &request).map_err(usage)?;
-        let mut jobs = Vec::new();
-        for task in tasks {
-            for bench in choice.benches_for(task) {
-                jobs.push(Job::new(task, bench, &request, workbench).map_err(usage)?);
-            }
+        let benches = requested_benches(tasks, &request).map_err(usage)?;
+        if benches.is_empty() {
+            Harness::by_default(tasks, request, workbench).map_err(usage)
+        } else {
+            Harness::as_requested(&benches, tasks, request, workbench).map_err(usage)
         }
+    }
+
+    fn as_requested(
+        benches: &[Bench],
+        tasks: &[Task],
+        request: Request,
+        workbench: &Workbench,
+    ) -> Result<Harness> {
+        if benches.contains(&Bench::Simulated) {
+            SupervisedHost::check_available()?;
+        }
+        let maelstrom = benches
+            .contains(&Bench::Maelstrom)
+            .then(|| require_maelstrom(tasks));
+        let phrases: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
+        let jobs = tasks.iter().flat_map(|task| {
+            benches
+                .iter()
+                .map(|bench| Job::new(task, *bench, &request, workbench))
+        });
         Ok(Harness {
-            announcement: choice.announcement,
-            jobs,
-            maelstrom: choice.maelstrom,
+            announcement: format!("Running {}, as requested.", phrases.join(" and ")),
+            maelstrom: maelstrom.transpose()?,
+            jobs: jobs.collect::<Result<_>>()?,
+            request,
+        })
+    }
+
+    fn by_default(tasks: &[Task], request: Request, workbench: &Workbench) -> Result<Harness> {
+        let maelstrom = default_maelstrom(tasks, &request)?;
+        let simulator = SupervisedHost::check_available();
+        let eddy = if simulator.is_ok() {
+            Bench::Simulated
+        } else {
+            Bench::Eddy
+        };
+        let announcement = match (&maelstrom, simulator) {
+            (Ok(maelstrom), _) => announce_maelstrom(maelstrom, tasks),
+            (Err(reason), Ok(())) => format!("Running {}, because {reason}.", eddy.phrase()),
+            (Err(_), Err(error)) => {
+                format!("Running {}, because {}.", eddy.phrase(), error.cause())
+            }
+        };
+        let build_job = |task| {
+            let uses_maelstrom = maelstrom.is_ok() && unsupported_reason(task).is_none();
+            let bench = if uses_maelstrom {
+                Bench::Maelstrom
+            } else {
+                eddy
+            };
+            Job::new(task, bench, &request, workbench)
+        };
+        Ok(Harness {
+            announcement,
+            jobs: tasks.iter().map(build_job).collect::<Result<_>>()?,
+            maelstrom: maelstrom.ok(),
             request,
         })
     }
@@ -73,122 +122,67 @@ impl Harness {
     }
 }
 
-struct Choice {
-    benches: Vec<Bench>,
-    /// The harness for tasks that Maelstrom cannot run. It is set only if Maelstrom was chosen by default rather than
-    /// by the user.
-    fallback: Option<Bench>,
-    maelstrom: Option<Maelstrom>,
-    announcement: String,
+/// Returns the harnesses that the user requested, with `--bench` or with an option that needs simulation.
+fn requested_benches(tasks: &[Task], request: &Request) -> Result<Vec<Bench>> {
+    if !tasks.iter().any(|task| task.config.is_simulated()) {
+        return Ok(request.benches.clone());
+    }
+    if let Some(other) = request
+        .benches
+        .iter()
+        .find(|bench| **bench != Bench::Simulated)
+    {
+        bail!(
+            "--bench {} runs in real time, but another option asks for simulation",
+            other.name()
+        );
+    }
+    Ok(vec![Bench::Simulated])
 }
 
-impl Choice {
-    fn of(tasks: &[Task], request: &Request) -> Result<Choice> {
-        if tasks.iter().any(|task| task.config.is_simulated()) {
-            if let Some(other) = request
-                .benches
-                .iter()
-                .find(|bench| **bench != Bench::Simulated)
-            {
-                bail!(
-                    "--bench {} runs in real time, but another option asks for simulation",
-                    other.name()
-                );
-            }
-            return Choice::explicit(&[Bench::Simulated], tasks);
-        }
-        if !request.benches.is_empty() {
-            return Choice::explicit(&request.benches, tasks);
-        }
-        if !request.prefers_maelstrom || tasks.iter().any(|task| task.config.swarm) {
-            return Ok(Choice::simulation_or_real_time(
-                "it is fast and replays exactly (--bench eddy runs in real time)",
-            ));
-        }
-        if tasks.iter().any(|task| task.config.seeds.is_some()) {
-            return Ok(Choice::simulation_or_real_time("--seeds asks for it"));
-        }
-        let Some(maelstrom) = Maelstrom::find()? else {
-            return Ok(Choice::simulation_or_real_time(
-                "Maelstrom is not installed (`make maelstrom` installs it)",
-            ));
-        };
-        // Do not default to Maelstrom just because it is on the PATH. The user may have installed it for another
-        // project, and Maelstrom takes minutes where Eddy takes seconds.
-        if maelstrom.origin == Origin::Path {
-            return Ok(Choice::simulation_or_real_time(
-                "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
-            ));
-        }
-        let unsupported_reasons: Vec<String> =
-            tasks.iter().filter_map(unsupported_reason).collect();
-        if let Some(reason) = unsupported_reasons
-            .first()
-            .filter(|_| unsupported_reasons.len() == tasks.len())
-        {
-            return Ok(Choice::simulation_or_real_time(reason));
-        }
-        if let Err(missing_tools) = maelstrom.check_tools(workloads(tasks)) {
-            if maelstrom.origin == Origin::EnvVar {
-                return Err(missing_tools.to_error());
-            }
-            return Ok(Choice::simulation_or_real_time(&missing_tools.cause()));
-        }
-        let cause = if maelstrom.origin == Origin::EnvVar {
-            "MAELSTROM names it"
-        } else {
-            "`make maelstrom` installed it"
-        };
-        let mut announcement = format!("Running on Maelstrom, because {cause}.");
-        let fallback = Choice::simulation_or_real_time("").benches[0];
-        if !unsupported_reasons.is_empty() {
-            let suites = counted(unsupported_reasons.len(), "suite");
-            announcement += &format!(" Eddy runs {suites} that Maelstrom cannot.");
-        }
-        Ok(Choice {
-            benches: vec![Bench::Maelstrom],
-            fallback: Some(fallback),
-            maelstrom: Some(maelstrom),
-            announcement,
-        })
+/// Returns the Maelstrom that runs the tasks by default, or else the reason why Eddy runs them.
+fn default_maelstrom(tasks: &[Task], request: &Request) -> Result<Result<Maelstrom, String>> {
+    let prefer_eddy = |reason: &str| Ok(Err(reason.to_owned()));
+    if !request.is_thorough || tasks.iter().any(|task| task.config.swarm) {
+        return prefer_eddy("it is fast and replays exactly (--bench eddy runs in real time)");
     }
-
-    /// Chooses the harnesses that the user requested.
-    fn explicit(benches: &[Bench], tasks: &[Task]) -> Result<Choice> {
-        if benches.contains(&Bench::Simulated) {
-            SupervisedHost::check_available()?;
-        }
-        let maelstrom = benches
-            .contains(&Bench::Maelstrom)
-            .then(|| require_maelstrom(tasks));
-        let phrases: Vec<&str> = benches.iter().map(|bench| bench.phrase()).collect();
-        Ok(Choice {
-            benches: benches.to_vec(),
-            fallback: None,
-            maelstrom: maelstrom.transpose()?,
-            announcement: format!("Running {}, as requested.", phrases.join(" and ")),
-        })
+    if tasks.iter().any(|task| task.config.seeds.is_some()) {
+        return prefer_eddy("--seeds asks for it");
     }
-
-    /// Chooses simulation and announces `reason`, or falls back to real time if this machine cannot simulate.
-    fn simulation_or_real_time(reason: &str) -> Choice {
-        let (bench, reason) = match SupervisedHost::check_available() {
-            Ok(()) => (Bench::Simulated, reason.to_owned()),
-            Err(error) => (Bench::Eddy, error.cause().to_owned()),
-        };
-        Choice {
-            benches: vec![bench],
-            fallback: None,
-            maelstrom: None,
-            announcement: format!("Running {}, because {reason}.", bench.phrase()),
-        }
+    let Some(maelstrom) = Maelstrom::find()? else {
+        return prefer_eddy("Maelstrom is not installed (`make maelstrom` installs it)");
+    };
+    // Do not default to Maelstrom just because it is on the PATH. The user may have installed it for another project,
+    // and Maelstrom takes minutes where Eddy takes seconds.
+    if maelstrom.origin == Origin::Path {
+        return prefer_eddy(
+            "the Maelstrom on the PATH runs only with BENCH=maelstrom or --bench maelstrom",
+        );
     }
+    let reasons: Option<Vec<String>> = tasks.iter().map(unsupported_reason).collect();
+    if let Some([reason, ..]) = reasons.as_deref() {
+        return prefer_eddy(reason);
+    }
+    match maelstrom.check_tools(workloads(tasks)) {
+        Ok(()) => Ok(Ok(maelstrom)),
+        Err(missing_tools) if maelstrom.origin == Origin::EnvVar => Err(missing_tools.to_error()),
+        Err(missing_tools) => prefer_eddy(&missing_tools.cause()),
+    }
+}
 
-    fn benches_for(&self, task: &Task) -> Vec<Bench> {
-        match self.fallback {
-            Some(fallback) if unsupported_reason(task).is_some() => vec![fallback],
-            _ => self.benches.clone(),
-        }
+/// Returns the announcement that Maelstrom runs the tasks by default.
+fn announce_maelstrom(maelstrom: &Maelstrom, tasks: &[Task]) -> String {
+    let cause = if maelstrom.origin == Origin::EnvVar {
+        "MAELSTROM names it"
+    } else {
+        "`make maelstrom` installed it"
+    };
+    match tasks.iter().filter_map(unsupported_reason).count() {
+        0 => format!("Running on Maelstrom, because {cause}."),
+        count => format!(
+            "Running on Maelstrom, because {cause}. Eddy runs {} that Maelstrom cannot.",
+            counted(count, "suite")
+        ),
     }
 }
 

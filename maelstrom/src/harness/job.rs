@@ -74,7 +74,7 @@ impl Job {
         spec.official = spec.challenges();
         // With other options, such as a lower rate, high msgs/op does not imply flooding.
         let is_official = !spec.official.is_empty();
-        if request.limits_messages && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
+        if !request.is_thorough && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
         }

@@ -90,7 +90,6 @@ pub(super) fn run(
     let tasks = challenge.tasks(config, workbench).map_err(usage)?;
     let request = Request {
         benches: Vec::from_iter(bench),
-        limits_messages: true,
         is_quiet: reporting.quiet,
         ..Request::default()
     };
