@@ -15,7 +15,7 @@ use crate::harness::{Harness, Task};
 use crate::programs::{Program, Programs, Terminal};
 use crate::results::Bench;
 use crate::suite::Suite;
-use crate::views::scorecard::{Attempt, Card, Line};
+use crate::views::scorecard::Card;
 
 const EXAMPLES: &str = "\
 Run it in the root of your repository, after your usual build. It starts only files that are clearly nodes, such as
@@ -70,17 +70,10 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
     eprint_line(&harness.announcement);
     let results = harness.run()?;
     let code = exit_code(&results);
-    let mut results = results.into_iter();
-    let build_line = |(suite, program): (Suite, Option<Program>)| Line {
-        suite,
-        attempt: program.map(|program| Attempt {
-            program: program.name,
-            result: results.next().expect("every task has a result"),
-        }),
-    };
-    let card = Card {
-        lines: challenges.into_iter().map(build_line).collect(),
-    };
+    let program_names = challenges
+        .into_iter()
+        .map(|(suite, program)| (suite, program.map(|program| program.name)));
+    let card = Card::new(program_names, results);
     print(&if options.json {
         format!("{:#}", card.to_json())
     } else if options.markdown {

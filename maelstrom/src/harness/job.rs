@@ -193,11 +193,7 @@ impl Job {
 
     /// Appends the result of a shard to the file named by `EDDY_RESULTS`. An incomplete shard writes nothing, so that
     /// the merge step reports the shard as missing.
-    pub(super) fn record_shard_result(
-        &self,
-        result: &SuiteResult,
-        wall_time: Duration,
-    ) -> Result<()> {
+    pub(super) fn record_shard_result(&self, result: &SuiteResult) -> Result<()> {
         let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
             return Ok(());
         };
@@ -220,7 +216,7 @@ impl Job {
             runs: result.runs.len() as u64,
             schedules: None,
             virtual_s: result.virtual_time().as_secs_f64(),
-            wall_s: wall_time.as_secs_f64(),
+            wall_s: result.wall_time.as_secs_f64(),
             failure,
         };
         shard_result.append()

@@ -18,8 +18,9 @@ mod task;
 
 pub use challenge::Challenge;
 pub use choice::{Harness, Request};
+pub use job::Job;
 pub use purpose::{Purpose, Storage};
 pub use reference::{reference_run, reference_seeds};
-pub use seeds::SeedList;
+use seeds::SeedList;
 pub use strategies::Strategies;
 pub use task::Task;

@@ -144,8 +144,9 @@ impl Harness {
         let mut results = BTreeMap::new();
         for series in &scheduler.series {
             for &job_index in &series.job_indices {
-                let result = series.result(&self.jobs[job_index]);
-                self.jobs[job_index].record_shard_result(&result, start_time.elapsed())?;
+                let mut result = series.result(&self.jobs[job_index]);
+                result.wall_time = start_time.elapsed();
+                self.jobs[job_index].record_shard_result(&result)?;
                 results.insert(job_index, result);
             }
         }

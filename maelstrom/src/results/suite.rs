@@ -36,6 +36,8 @@ pub struct SuiteResult {
     pub settings: Option<Settings>,
     /// The runs that finished, in the order of their seeds.
     pub runs: Vec<RunResult>,
+    /// The real time that the runs of all suites took together.
+    pub wall_time: Duration,
 }
 
 impl SuiteResult {
@@ -49,6 +51,7 @@ impl SuiteResult {
             is_changed: false,
             settings: None,
             runs,
+            wall_time: Duration::ZERO,
         }
     }
 

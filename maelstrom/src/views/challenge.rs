@@ -1,37 +1,69 @@
 //! Prints the output of a command such as `eddy test 3c`: whether the challenge is solved, the metrics, the diagnosis,
 //! and the next steps.
 
+use std::iter::repeat;
+
 use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::counted;
 
 use super::conditions;
 use super::recovery::Recoveries;
-use super::scorecard::{Attempt, Comparison, Line};
+use super::scorecard::{Card, Comparison, Line};
+use super::swarm::SwarmScreen;
+use crate::harness::{Challenge, Job, Purpose};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::{Warning, WarningKind};
-use crate::spec::{TestConfig, TestSpec, quoted, this_program};
+use crate::spec::{Reporting, TestConfig, TestSpec, quoted, this_program};
 use crate::suite::Suite;
 use crate::table::{Table, aligned, wrapped};
 
 /// The maximum number of warning kinds to show.
 const WARNINGS_MAX: usize = 3;
 
-/// The terminal report on the user's attempt at one challenge.
+/// The terminal report on the user's attempt at a challenge, with one job and one result for each of its parts.
 pub struct Screen<'a> {
-    /// The challenge and the results of the attempt.
-    pub line: &'a Line,
-    /// The test, with the user's program and options.
-    pub spec: &'a TestSpec,
-    /// Whether `--shrink` was given.
-    pub is_shrunk: bool,
+    pub challenge: &'a Challenge,
+    /// The options that the user passed.
+    pub config: &'a TestConfig,
+    pub reporting: &'a Reporting,
+    pub jobs: &'a [Job],
+    pub results: &'a [SuiteResult],
 }
 
 impl Screen<'_> {
-    /// Prints the assessment in one line. Unless `is_brief` is set, also prints the details.
-    pub fn print(&self, is_brief: bool) {
-        let Some(Attempt { result, .. }) = &self.line.attempt else {
-            return;
-        };
+    /// Prints a line for each part, and then the details of the part at `detail_index`, if any.
+    pub fn print(&self, detail_index: Option<usize>) {
+        if let Purpose::Search(strategies) = &self.jobs[0].purpose {
+            let screen = SwarmScreen {
+                name: &self.challenge.name,
+                config: self.config,
+                reporting: self.reporting,
+                strategies,
+                result: &self.results[0],
+            };
+            return screen.print(detail_index.is_none());
+        }
+        let program = self.config.program().display().to_string();
+        let suites = self.challenge.suites.iter().cloned();
+        let card = Card::new(suites.zip(repeat(Some(program))), self.results.to_vec());
+        if self.reporting.json {
+            return print(&format!("{:#}", card.to_json()));
+        }
+        for (index, line) in card.lines.iter().enumerate() {
+            self.print_headline(index, line);
+        }
+        if let Some(index) = detail_index {
+            if index + 1 < card.lines.len() {
+                print("");
+                self.print_headline(index, &card.lines[index]);
+            }
+            print(&self.format_details(index, &card.lines[index]));
+        }
+    }
+
+    /// Prints the assessment of one part in one line.
+    fn print_headline(&self, index: usize, line: &Line) {
+        let result = &self.results[index];
         let assessment = result.assessment();
         let color = match assessment {
             Assessment::Solved => Colour::Green,
@@ -40,19 +72,17 @@ impl Screen<'_> {
         };
         let headline = format!(
             "{}: {} ({}; {} {})",
-            self.line.title(),
+            line.title(),
             assessment.name().to_uppercase(),
-            conditions(self.spec),
+            conditions(&self.jobs[index].spec),
             counted(result.runs.len(), "run"),
             result.bench.phrase()
         );
         print_in(color, &headline);
-        if !is_brief {
-            print(&self.format_details(result));
-        }
     }
 
-    fn format_details(&self, result: &SuiteResult) -> String {
+    fn format_details(&self, index: usize, line: &Line) -> String {
+        let (result, spec) = (&self.results[index], &self.jobs[index].spec);
         let assessment = result.assessment();
         let featured_run = result.runs.get(result.witness().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
@@ -62,7 +92,7 @@ impl Screen<'_> {
                 .into_iter()
                 .flat_map(|run| run.log_lines.clone()),
         );
-        if assessment == Assessment::Solved && !self.spec.config.faults().is_empty() {
+        if assessment == Assessment::Solved && !spec.config.faults().is_empty() {
             remarks.extend(
                 Recoveries(&result.runs)
                     .success_message()
@@ -80,7 +110,7 @@ impl Screen<'_> {
         let mut parts = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
         )];
-        parts.extend(self.format_metrics(result));
+        parts.extend(format_metrics(line, result));
         let mut links = Vec::new();
         if let Some(command) = featured_run
             .and_then(|run| run.replay.as_ref())
@@ -92,7 +122,7 @@ impl Screen<'_> {
             links.push(vec!["report:".to_owned(), report.display().to_string()]);
         }
         links.extend(
-            self.next_steps(result, featured_run)
+            self.next_steps(spec, result, featured_run)
                 .into_iter()
                 .map(|step| vec!["next:".to_owned(), step]),
         );
@@ -100,34 +130,15 @@ impl Screen<'_> {
         parts.join("\n").trim_end().to_owned()
     }
 
-    fn format_metrics(&self, result: &SuiteResult) -> Option<String> {
-        result.runs.iter().find_map(RunResult::metrics)?;
-        let mut metrics = Vec::new();
-        if self.line.has_multiple_nodes() {
-            metrics.extend(Metric::MAIN);
-        }
-        metrics.push(Metric::Ok);
-        let comparisons = self.line.comparisons(&metrics);
-        let has_limits = comparisons.iter().any(Comparison::has_limit);
-        let row = |[metric, user_value, limit, reference_value]: [String; 4]| {
-            if has_limits {
-                vec![metric, user_value, limit, reference_value]
-            } else {
-                vec![metric, user_value, reference_value]
-            }
-        };
-        let header = ["worst run", "yours", "Fly.io's limit", "our solution"];
-        let mut table = Table::new(row(header.map(str::to_owned)));
-        for comparison in &comparisons {
-            table.push(row(comparison.cells()));
-        }
-        Some(table.to_text())
-    }
-
     /// Returns suggested commands to run next, each followed by its purpose as a shell comment.
-    fn next_steps(&self, result: &SuiteResult, featured_run: Option<&RunResult>) -> Vec<String> {
-        let (eddy, suite) = (this_program(), &self.line.suite);
-        let program = program_options(&self.spec.config);
+    fn next_steps(
+        &self,
+        spec: &TestSpec,
+        result: &SuiteResult,
+        featured_run: Option<&RunResult>,
+    ) -> Vec<String> {
+        let (eddy, suite) = (this_program(), &result.suite);
+        let program = program_options(&spec.config);
         let directory = featured_run.and_then(|run| run.directory.as_ref());
         let directory = directory.map(|path| quoted(&path.to_string_lossy()));
         let command_for_run = |command: &str, purpose: &str| {
@@ -138,7 +149,7 @@ impl Screen<'_> {
         let name = suite.short_name();
         let protocol_command = format!(
             "{eddy} workloads {}  # the messages, and what the checker requires",
-            self.spec.workload.name()
+            spec.workload.name()
         );
         let steps = match result.assessment() {
             Assessment::Solved => {
@@ -180,7 +191,7 @@ impl Screen<'_> {
             }
             Assessment::NotSolved(_) => {
                 let can_shrink = result.bench == Bench::Simulated
-                    && !self.is_shrunk
+                    && !self.reporting.shrink
                     && featured_run
                         .is_some_and(|run| !run.anomalies.is_empty() && !breaks_protocol(run));
                 let shrink_command =
@@ -199,6 +210,30 @@ impl Screen<'_> {
         };
         steps.into_iter().flatten().collect()
     }
+}
+
+fn format_metrics(line: &Line, result: &SuiteResult) -> Option<String> {
+    result.runs.iter().find_map(RunResult::metrics)?;
+    let mut metrics = Vec::new();
+    if line.has_multiple_nodes() {
+        metrics.extend(Metric::MAIN);
+    }
+    metrics.push(Metric::Ok);
+    let comparisons = line.comparisons(&metrics);
+    let has_limits = comparisons.iter().any(Comparison::has_limit);
+    let row = |[metric, user_value, limit, reference_value]: [String; 4]| {
+        if has_limits {
+            vec![metric, user_value, limit, reference_value]
+        } else {
+            vec![metric, user_value, reference_value]
+        }
+    };
+    let header = ["worst run", "yours", "Fly.io's limit", "our solution"];
+    let mut table = Table::new(row(header.map(str::to_owned)));
+    for comparison in &comparisons {
+        table.push(row(comparison.cells()));
+    }
+    Some(table.to_text())
 }
 
 /// Returns the options that specify the program and its arguments.

@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use jiff::ZonedDateTime;
 use maud::html;
 
+use crate::harness::Job;
 use crate::results::{Assessment, RunResult, SuiteResult};
 use crate::simulation::WarningKind;
 
@@ -41,7 +42,7 @@ impl Case {
     }
 
     /// Creates the test case for a run that has no verdict.
-    pub fn aborted(name: &str, failure_text: &str) -> Case {
+    fn aborted(name: &str, failure_text: &str) -> Case {
         Case::new(
             name,
             Duration::ZERO,
@@ -50,7 +51,7 @@ impl Case {
     }
 
     /// Creates the test case for a run. `problem` is the reason why the run failed, if it did.
-    pub fn of_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
+    fn of_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
         let replay_warning = run.warning(WarningKind::ReplayDiffers);
         let format_failure = |problem: Option<String>| {
             let lines = [
@@ -75,15 +76,20 @@ impl Case {
             Some(metrics) => Case::new(name, metrics.length, CaseOutcome::Passed),
         }
     }
+}
 
-    /// Creates the test case for one seed of a test that has no performance targets.
-    pub fn of_seed(run: &RunResult) -> Case {
+/// Returns a test case for each seed of a test that has no performance targets. Adds an error if runs are missing.
+pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
+    let case = |run: &RunResult| {
         Case::of_run(
             &format!("seed {}", run.seed.unwrap_or_default()),
             run,
             run.flaw(),
         )
-    }
+    };
+    let reason = "Eddy ended before this run had a verdict";
+    let placeholder = is_incomplete.then(|| Case::aborted(&job.seeds.to_string(), reason));
+    runs.iter().map(case).chain(placeholder).collect()
 }
 
 /// Returns a test case for each run of each suite. Adds a test case for each suite that was skipped or interrupted.

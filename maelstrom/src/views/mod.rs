@@ -10,7 +10,7 @@ mod recovery;
 pub mod scorecard;
 pub mod seeds;
 pub mod suites;
-pub mod swarm;
+mod swarm;
 pub mod traffic;
 
 use eddy_bench::text::counted;

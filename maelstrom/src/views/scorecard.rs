@@ -15,11 +15,11 @@ const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of 
 
 /// The scorecard, which has one line per challenge.
 pub struct Card {
-    pub lines: Vec<Line>,
+    pub(super) lines: Vec<Line>,
 }
 
 /// A challenge on the scorecard.
-pub struct Line {
+pub(super) struct Line {
     /// The built-in suite, with the arguments of our solution.
     pub suite: Suite,
     /// The user's attempt, or `None` if the user has no program for the challenge.
@@ -27,7 +27,7 @@ pub struct Line {
 }
 
 /// The runs of a program for a challenge.
-pub struct Attempt {
+pub(super) struct Attempt {
     pub program: String,
     pub result: SuiteResult,
 }
@@ -94,7 +94,7 @@ impl Line {
             .into_iter()
             .find(|reference| reference.args == self.suite.args)
             .map(|reference| reference.to_result(&self.suite, result.runs.len()));
-        let limits = &self.suite.limits;
+        let limits = &result.suite.limits;
         let metrics_without_limit = metrics.iter().filter(|metric| !limits.contains_key(metric));
         let comparison = |metric: &Metric| Comparison {
             metric: metric.clone(),
@@ -166,6 +166,25 @@ impl Line {
 }
 
 impl Card {
+    /// Creates the card for these challenges, each with the name of its program if it was attempted. `results` has an
+    /// entry for each attempt.
+    pub fn new(
+        challenges: impl IntoIterator<Item = (Suite, Option<String>)>,
+        results: Vec<SuiteResult>,
+    ) -> Card {
+        let mut results = results.into_iter();
+        let build_line = |(suite, program): (Suite, Option<String>)| Line {
+            suite,
+            attempt: program.map(|program| Attempt {
+                program,
+                result: results.next().expect("every attempt has a result"),
+            }),
+        };
+        Card {
+            lines: challenges.into_iter().map(build_line).collect(),
+        }
+    }
+
     fn bench(&self) -> Bench {
         let first_result = self.lines.iter().find_map(Line::result);
         first_result.map_or(Bench::Simulated, |result| result.bench)

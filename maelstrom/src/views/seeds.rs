@@ -1,19 +1,18 @@
 //! Formats the report of `eddy test --seeds`: metric ranges, warnings by kind, and failures grouped by anomaly.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use eddy_bench::text::{counted, cut_off, rounded};
 use serde_json::{Value as Json, json};
 
 use super::json::metrics_by_name;
 use crate::check::Verdict;
-use crate::harness::SeedList;
-use crate::results::{Metric, RunResult, Spread};
+use crate::harness::Job;
+use crate::results::{Metric, RunResult, Spread, SuiteResult};
 use crate::run::{WHY_REPLAYS_DIFFER, bug_line, verdict_line};
 use crate::seed::Seed;
 use crate::simulation::WarningKind;
-use crate::spec::{RunPlan, TestSpec};
+use crate::spec::RunPlan;
 use crate::table::{Table, aligned};
 
 /// The maximum number of seeds listed on a line.
@@ -27,11 +26,8 @@ const LINE_CHARS_MAX: usize = 600;
 
 /// The report for one test that was run with several seeds.
 pub struct Report<'a> {
-    pub spec: &'a TestSpec,
-    pub seeds: &'a SeedList,
-    pub results: &'a [RunResult],
-    pub is_interrupted: bool,
-    pub wall_time: Duration,
+    pub job: &'a Job,
+    pub result: &'a SuiteResult,
 }
 
 /// Returns a table with the verdict and the anomalies of every run.
@@ -52,27 +48,25 @@ pub fn line_per_seed(results: &[RunResult]) -> String {
 impl Report<'_> {
     fn verdict(&self) -> Verdict {
         let verdicts = self
-            .results
+            .result
+            .runs
             .iter()
             .map(|result| result.verdict().unwrap_or(Verdict::Unknown));
-        let incomplete = self.is_interrupted.then_some(Verdict::Unknown);
+        let incomplete = self.result.is_interrupted.then_some(Verdict::Unknown);
         verdicts.chain(incomplete).max().unwrap_or_default()
     }
 
     fn failure_count(&self) -> usize {
-        self.results
+        self.result
+            .runs
             .iter()
             .filter(|result| result.has_failed())
             .count()
     }
 
-    fn virtual_time(&self) -> Duration {
-        self.results.iter().map(|result| result.virtual_time).sum()
-    }
-
     /// Returns a one-line description of the settings that all seeds share.
     fn description(&self) -> String {
-        let spec = self.spec;
+        let Job { spec, seeds, .. } = self.job;
         let test = if spec.config.swarm {
             format!(
                 "{}, {} op/s for {} s; each seed chooses up to {} nodes, the latency and the faults",
@@ -84,19 +78,19 @@ impl Report<'_> {
         } else {
             RunPlan::new(spec, Seed(0)).map_or_else(|problem| problem, |run| run.summary())
         };
-        match self.seeds.shard.filter(|shard| !shard.is_whole()) {
-            Some(shard) => format!("{}, shard {shard}: {test}", self.seeds),
-            None => format!("{}: {test}", self.seeds),
+        match seeds.shard.filter(|shard| !shard.is_whole()) {
+            Some(shard) => format!("{seeds}, shard {shard}: {test}"),
+            None => format!("{seeds}: {test}"),
         }
     }
 
     fn spreads(&self) -> BTreeMap<&Metric, Spread> {
-        let metrics = self.results.iter().filter_map(RunResult::metrics);
+        let metrics = self.result.runs.iter().filter_map(RunResult::metrics);
         let metrics: BTreeSet<&Metric> =
             metrics.flat_map(|metrics| metrics.values.keys()).collect();
         metrics
             .into_iter()
-            .filter_map(|metric| Some((metric, Spread::of(self.results, metric)?)))
+            .filter_map(|metric| Some((metric, Spread::of(&self.result.runs, metric)?)))
             .collect()
     }
 
@@ -106,7 +100,7 @@ impl Report<'_> {
         key_fn: fn(&RunResult) -> BTreeSet<K>,
     ) -> BTreeMap<K, Vec<&RunResult>> {
         let mut groups: BTreeMap<K, Vec<&RunResult>> = BTreeMap::new();
-        for result in self.results {
+        for result in &self.result.runs {
             for key in key_fn(result) {
                 groups.entry(key).or_default().push(result);
             }
@@ -128,23 +122,26 @@ impl Report<'_> {
                 .map(|(name, runs)| anomaly_lines(name, runs)),
         );
         paragraphs.push(self.replay_difference_lines());
-        let clock = if self.spec.config.is_simulated() {
-            format!("{:.0} s of virtual time", self.virtual_time().as_secs_f64())
+        let clock = if self.job.spec.config.is_simulated() {
+            format!(
+                "{:.0} s of virtual time",
+                self.result.virtual_time().as_secs_f64()
+            )
         } else {
             "real time,".to_owned()
         };
         let mut footer = vec![format!(
             "{} of {} failed{} ({clock} in {:.1} s)",
             self.failure_count(),
-            counted(self.results.len(), "seed"),
-            if self.is_interrupted {
+            counted(self.result.runs.len(), "seed"),
+            if self.result.is_interrupted {
                 " before the interrupt"
             } else {
                 ""
             },
-            self.wall_time.as_secs_f64(),
+            self.result.wall_time.as_secs_f64(),
         )];
-        let bug = self.results.iter().find_map(RunResult::bug);
+        let bug = self.result.runs.iter().find_map(RunResult::bug);
         footer.extend(
             bug.filter(|_| self.verdict() != Verdict::Invalid)
                 .map(bug_line),
@@ -189,7 +186,8 @@ impl Report<'_> {
 
     fn replay_difference_lines(&self) -> String {
         let diverged_runs: Vec<&RunResult> = self
-            .results
+            .result
+            .runs
             .iter()
             .filter(|result| replay_difference(result).is_some())
             .collect();
@@ -242,15 +240,15 @@ impl Report<'_> {
         json!({
             "description": self.description(),
             "verdict": self.verdict().name(),
-            "interrupted": self.is_interrupted,
-            "seeds": self.results.len(),
+            "interrupted": self.result.is_interrupted,
+            "seeds": self.result.runs.len(),
             "failed": self.failure_count(),
-            "virtual-s": self.virtual_time().as_secs_f64(),
-            "wall-s": self.wall_time.as_secs_f64(),
+            "virtual-s": self.result.virtual_time().as_secs_f64(),
+            "wall-s": self.result.wall_time.as_secs_f64(),
             "metrics": metrics,
             "anomalies": Vec::from_iter(anomalies),
             "warnings": Vec::from_iter(warnings),
-            "runs": Vec::from_iter(self.results.iter().map(run)),
+            "runs": Vec::from_iter(self.result.runs.iter().map(run)),
         })
     }
 }

@@ -2,7 +2,6 @@
 //! consists of many short runs, each with a cluster and faults that are chosen by its seed.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::{counted, list};
@@ -13,7 +12,7 @@ use super::recovery::Recoveries;
 use crate::harness::Strategies;
 use crate::results::{Assessment, Bench, Outcome, RunResult, SuiteResult};
 use crate::seed::Seed;
-use crate::spec::{RunPlan, Seeds, TestConfig, quoted, this_program};
+use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, quoted, this_program};
 use crate::suite::Strategy;
 use crate::table::{Table, aligned, wrapped};
 
@@ -26,11 +25,9 @@ pub struct SwarmScreen<'a> {
     pub name: &'a str,
     /// The options that the user passed.
     pub config: &'a TestConfig,
-    /// Whether `--shrink` was given.
-    pub is_shrunk: bool,
+    pub reporting: &'a Reporting,
     pub strategies: &'a Strategies,
     pub result: &'a SuiteResult,
-    pub wall_time: Duration,
 }
 
 /// The coverage of one strategy's runs.
@@ -71,6 +68,9 @@ impl Coverage {
 impl SwarmScreen<'_> {
     /// Prints the assessment. Unless `is_brief` is set, also prints the coverage and the next steps.
     pub fn print(&self, is_brief: bool) {
+        if self.reporting.json {
+            return print(&format!("{:#}", self.to_json()));
+        }
         let (color, status) = match self.result.assessment() {
             Assessment::Solved => (Colour::Green, "NO BUG FOUND"),
             Assessment::NotSolved(_) => (Colour::Red, "NOT SOLVED"),
@@ -88,7 +88,7 @@ impl SwarmScreen<'_> {
             "{} under the swarm: {status} ({} in {:.0} s, {clock})",
             self.name,
             counted(self.result.runs.len(), "run"),
-            self.wall_time.as_secs_f64()
+            self.result.wall_time.as_secs_f64()
         );
         print_in(color, &headline);
         if !is_brief {
@@ -98,7 +98,7 @@ impl SwarmScreen<'_> {
     }
 
     /// Returns the result as JSON.
-    pub fn to_json(&self) -> Json {
+    fn to_json(&self) -> Json {
         let assessment = self.result.assessment();
         let strategies = self
             .coverage()
@@ -132,7 +132,7 @@ impl SwarmScreen<'_> {
             "discarded": self.discarded_count(),
             "bench": self.result.bench.name(),
             "virtual-s": self.result.virtual_time().as_secs_f64(),
-            "wall-s": self.wall_time.as_secs_f64(),
+            "wall-s": self.result.wall_time.as_secs_f64(),
             "strategies": Vec::from_iter(strategies),
             "recovery": Recoveries(&self.result.runs).to_json(),
             "failure": failure,
@@ -267,7 +267,11 @@ impl SwarmScreen<'_> {
                 run.report()
                     .map(|path| ("report:", path.display().to_string())),
             );
-            if self.is_simulated() && !self.is_shrunk && run.may_lack_verdict && run.has_anomaly() {
+            if self.is_simulated()
+                && !self.reporting.shrink
+                && run.may_lack_verdict
+                && run.has_anomaly()
+            {
                 let shrink_command = command("--swarm --shrink", run.seed, None);
                 links.push((
                     "next:",

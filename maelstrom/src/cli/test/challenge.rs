@@ -1,12 +1,6 @@
 //! `eddy test 3c`: runs a built-in suite on the user's program.
 
-#![expect(
-    clippy::disallowed_methods,
-    reason = "a swarm reports how long it took"
-)]
-
 use std::path::Path;
-use std::time::Instant;
 
 use anyhow::{Result, bail};
 use eddy_bench::stderr::eprint_line;
@@ -15,16 +9,14 @@ use jiff::ZonedDateTime;
 use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
 use crate::exit::{exit_code, usage};
-use crate::harness::{Challenge, Harness, Purpose, Request};
-use crate::results::{Bench, SuiteResult};
+use crate::harness::{Challenge, Harness, Request};
+use crate::results::Bench;
 use crate::run::console::print;
 use crate::run::shrink;
 use crate::seed::Seed;
 use crate::spec::{Reporting, TestArgs, TestConfig};
 use crate::suite::Suite;
 use crate::views::challenge::Screen;
-use crate::views::scorecard::{Attempt, Card, Line};
-use crate::views::swarm::SwarmScreen;
 use crate::views::{junit, seeds};
 
 /// If the first positional argument names a challenge, removes the argument and returns the challenge.
@@ -113,7 +105,7 @@ pub(super) fn run(
             ));
         }
     }
-    let (start_time, stopwatch) = (ZonedDateTime::now(), Instant::now());
+    let start_time = ZonedDateTime::now();
     let results = harness.run()?;
     // If there are several challenges, show details for the first unsolved challenge.
     let detail_index = results
@@ -125,25 +117,12 @@ pub(super) fn run(
             .iter()
             .for_each(|result| print(&seeds::line_per_seed(&result.runs)));
     }
-    let wall_time = stopwatch.elapsed();
-    let print_summary = |is_brief: bool| {
-        let Purpose::Search(strategies) = &first_job.purpose else {
-            let detail_index = (!is_brief).then_some(detail_index);
-            return print_results(challenge, &harness, &results, detail_index, reporting);
-        };
-        let screen = SwarmScreen {
-            name: &challenge.name,
-            config,
-            is_shrunk: reporting.shrink,
-            strategies,
-            result: &results[0],
-            wall_time,
-        };
-        if reporting.json {
-            print(&format!("{:#}", screen.to_json()));
-        } else {
-            screen.print(is_brief);
-        }
+    let screen = Screen {
+        challenge,
+        config,
+        reporting,
+        jobs: &harness.jobs,
+        results: &results,
     };
     let failed_run = results[detail_index]
         .runs
@@ -153,60 +132,16 @@ pub(super) fn run(
         .and_then(|run| run.seed)
         .filter(|_| reporting.shrink);
     // The shrunk run reports the same finding, so omit the details of the full run.
-    print_summary(seed_to_shrink.is_some());
+    screen.print(seed_to_shrink.is_none().then_some(detail_index));
     let cases = junit::cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
     if let Some(seed) = seed_to_shrink.map(Seed) {
         if !shrink::shrink_simulated(&harness.jobs[detail_index].test_of(seed), seed, reporting)? {
             print("");
-            print_summary(false);
+            screen.print(Some(detail_index));
         }
     } else if reporting.shrink && !results[detail_index].is_met() {
         print("\nNOT SHRUNK: only an invalid or aborted run can be shrunk.");
     }
     Ok(exit_code(&results))
-}
-
-/// Prints a line for each suite, and then the details of the suite at `detail_index`, if any.
-fn print_results(
-    challenge: &Challenge,
-    harness: &Harness,
-    results: &[SuiteResult],
-    detail_index: Option<usize>,
-    reporting: &Reporting,
-) {
-    let build_line = |(suite, result): (&Suite, &SuiteResult)| Line {
-        suite: Suite {
-            limits: result.suite.limits.clone(),
-            ..suite.clone()
-        },
-        attempt: Some(Attempt {
-            program: harness.jobs[0].spec.config.program().display().to_string(),
-            result: result.clone(),
-        }),
-    };
-    let card = Card {
-        lines: challenge
-            .suites
-            .iter()
-            .zip(results)
-            .map(build_line)
-            .collect(),
-    };
-    if reporting.json {
-        return print(&format!("{:#}", card.to_json()));
-    }
-    let screen = |index: usize| Screen {
-        line: &card.lines[index],
-        spec: &harness.jobs[index].spec,
-        is_shrunk: reporting.shrink,
-    };
-    let last_index = results.len() - 1;
-    for index in 0..=last_index {
-        screen(index).print(index != last_index || detail_index != Some(last_index));
-    }
-    if let Some(detail_index) = detail_index.filter(|detail_index| *detail_index != last_index) {
-        print("");
-        screen(detail_index).print(false);
-    }
 }

@@ -1,12 +1,5 @@
 //! `eddy test -w NAME`: runs a workload with custom options, and reports the verdict with Maelstrom's exit codes.
 
-#![expect(
-    clippy::disallowed_methods,
-    reason = "the report shows how long the seeds took"
-)]
-
-use std::time::Instant;
-
 use anyhow::{Result, bail};
 use eddy_bench::host::{Command, Interrupts, SupervisedHost};
 use eddy_bench::stderr::eprint_line;
@@ -22,7 +15,7 @@ use crate::run::shrink;
 use crate::seed::Seed;
 use crate::spec::{Output, Reporting, TestConfig};
 use crate::suite::Suite;
-use crate::views::junit::{self, Case};
+use crate::views::junit;
 use crate::views::seeds::{Report, line_per_seed};
 
 pub(super) fn run(
@@ -81,15 +74,10 @@ pub(super) fn run(
     }
     // Handle signals from the first run until the last report is written.
     let _interrupts = Interrupts::watch()?;
-    let (job, start_time, stopwatch) = (&harness.jobs[0], ZonedDateTime::now(), Instant::now());
+    let (job, start_time) = (&harness.jobs[0], ZonedDateTime::now());
     // Until all runs have finished, the JUnit report includes a placeholder error, so that CI fails if Eddy is killed.
     let write_junit = |runs: &[RunResult], is_incomplete: bool| {
-        let placeholder_case = Case::aborted(
-            &job.seeds.to_string(),
-            "Eddy ended before this run had a verdict",
-        );
-        let mut cases: Vec<Case> = runs.iter().map(Case::of_seed).collect();
-        cases.extend(is_incomplete.then_some(placeholder_case));
+        let cases = junit::seed_cases(job, runs, is_incomplete);
         junit::write(
             reporting.junit.as_deref(),
             &job.suite.name,
@@ -112,11 +100,8 @@ pub(super) fn run(
         bail!("seed {}: {problem}", last_run.seed.unwrap_or_default());
     }
     let report = Report {
-        spec: &job.spec,
-        seeds: &job.seeds,
-        results: runs,
-        is_interrupted: result.is_interrupted,
-        wall_time: stopwatch.elapsed(),
+        job,
+        result: &result,
     };
     match reporting.output() {
         Output::Json => print(&format!("{:#}", report.to_json())),
