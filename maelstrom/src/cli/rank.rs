@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use eddy_bench::drawing::frontier::Kind;
 use eddy_bench::host::Command;
 use eddy_bench::stderr::eprint_line;
 
@@ -15,11 +14,11 @@ use crate::Workbench;
 use crate::exit::EXIT_CRASH;
 use crate::harness::{Harness, Task};
 use crate::results::{Bench, Reference, SuiteResult};
-use crate::spec::Seeds;
+use crate::spec::{Seeds, TestSpec};
 use crate::suite::{Suite, directory_of_eddy};
 use crate::views::conditions;
 use crate::views::json::write_file;
-use crate::views::ranking::{Entry, Ranking};
+use crate::views::ranking::Ranking;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -69,7 +68,7 @@ pub(super) struct RankOptions {
 }
 
 pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
-    let suites = ranked_suites(&options.challenge).map_err(usage)?;
+    let suites = Reference::ranked_suites(&options.challenge).map_err(usage)?;
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
     let seeds = seed_count(options, &steps[0]).map_err(usage)?;
@@ -88,40 +87,14 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
                 .map(|step| step.to_result(suite, seeds as usize)),
         );
     }
-    let user_programs = options
-        .bin
-        .iter()
-        .map(|bin| (distinct_name(bin, &options.bin), None, Kind::Own));
-    let lesson_steps = steps.iter().map(|step| {
-        let kind = if step.is_solution() || step.is_one_file_solution() {
-            Kind::Solution
-        } else {
-            Kind::Step
-        };
-        (step.name.clone(), Some(step.label()), kind)
-    });
-    let test = Task::new(suite.clone(), Path::new("node"), workbench)?.config;
-    let test = test.resolve(workbench).map_err(usage)?;
+    let test = TestSpec::parse(suite.options.iter().map(Into::into), workbench).map_err(usage)?;
     let mut conditions = conditions(&test);
     if let Some(topology) = &options.harness.topology {
         let qualifier = if options.measure { "" } else { " for yours" };
         conditions += &format!(", topology {topology}{qualifier}");
     }
     let default_file = Path::new("store/rank").join(format!("{}.svg", suite.bin));
-    let ranking = Ranking {
-        conditions,
-        entries: user_programs
-            .chain(lesson_steps)
-            .zip(results)
-            .map(|((name, label, kind), result)| Entry {
-                name,
-                label,
-                kind,
-                result,
-            })
-            .collect(),
-        suites,
-    };
+    let ranking = Ranking::new(suites, conditions, &options.bin, &steps, results);
     // Print the table first, so that the results are not lost if the chart cannot be written.
     print(&if options.json {
         format!("{:#}", ranking.to_json())
@@ -134,28 +107,6 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
         print(&format!("\nChart: {}", file.display()));
     }
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
-}
-
-/// Returns the suite that `name` selects, along with any other suites that run the same test, such as 3d and 3e.
-fn ranked_suites(name: &str) -> Result<Vec<Suite>> {
-    let mut rankable_suites = Suite::named("all")?;
-    rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 1);
-    let Ok(selected_suites) = Suite::select(rankable_suites.clone(), name) else {
-        let known_names: Vec<&str> = rankable_suites.iter().map(|suite| &*suite.name).collect();
-        bail!(
-            "there is no ranking for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
-             other test",
-            known_names.join(", ")
-        );
-    };
-    if selected_suites
-        .iter()
-        .any(|suite| suite.options != selected_suites[0].options)
-    {
-        bail!("{name} selects several tests: name one challenge, such as broadcast");
-    }
-    rankable_suites.retain(|suite| suite.options == selected_suites[0].options);
-    Ok(rankable_suites)
 }
 
 /// Returns how many seeds to compare. The result is at most the number of seeds in the reference results that ship with
@@ -210,18 +161,4 @@ fn build_tasks(
         }
     }
     options.harness.apply(tasks)
-}
-
-/// Returns the file name of a program, or its whole path if another program has the same file name.
-fn distinct_name(program: &Path, all_programs: &[PathBuf]) -> String {
-    let programs_with_same_name = all_programs
-        .iter()
-        .filter(|other| other.file_name() == program.file_name());
-    match program
-        .file_name()
-        .filter(|_| programs_with_same_name.count() == 1)
-    {
-        Some(name) => name.to_string_lossy().into_owned(),
-        None => program.display().to_string(),
-    }
 }

@@ -19,14 +19,8 @@ use crate::history::read_text;
 use crate::programs::expand_home;
 use crate::results::{Bench, SuiteResult};
 use crate::spec::TestConfig;
-use crate::suite::{GoalUse, Suite, directory_of_eddy};
+use crate::suite::{Suite, directory_of_eddy, selects_step};
 use crate::views::{json, junit, suites};
-
-/// The node options that select a lesson step. Each bundled solution contains the code for every step of its lesson.
-const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
-
-/// The node arguments that select the bundled one-file solution.
-const ONE_FILE_ARGS: [&str; 2] = ["--strategy", "simple"];
 
 const EXAMPLES: &str = "\
 Examples:
@@ -114,43 +108,28 @@ impl BenchOption {
     }
 }
 
-/// The arguments after `--`, which are added to every suite.
-#[derive(Debug, Default, PartialEq)]
-struct ExtraArgs {
-    /// Options for the test harness.
-    options: Vec<String>,
-    /// Arguments for the node.
-    args: Vec<String>,
-}
-
-impl ExtraArgs {
-    /// Splits the arguments at the first `--`. An option that selects a lesson step goes to the node regardless of its
-    /// position, so that `make test-NAME ARGS="--strategy star"` works.
-    fn parse(words: &[String]) -> ExtraArgs {
-        let mut extra_args = ExtraArgs::default();
-        let mut words = words.iter().cloned();
-        while let Some(word) = words.next() {
-            if word == "--" {
-                extra_args.args.extend(words.by_ref());
-            } else if selects_step(&word) {
-                let value = if word.contains('=') {
-                    None
-                } else {
-                    words.next()
-                };
-                extra_args.args.push(word);
-                extra_args.args.extend(value);
+/// Splits the arguments after `--` at the next `--`, into options for the test harness and arguments for the node. An
+/// option that selects a lesson step goes to the node regardless of its position, so that
+/// `make test-NAME ARGS="--strategy star"` works.
+fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
+    let (mut options, mut node_args) = (Vec::new(), Vec::new());
+    let mut words = words.iter().cloned();
+    while let Some(word) = words.next() {
+        if word == "--" {
+            node_args.extend(words.by_ref());
+        } else if selects_step(&word) {
+            let value = if word.contains('=') {
+                None
             } else {
-                extra_args.options.push(word);
-            }
+                words.next()
+            };
+            node_args.push(word);
+            node_args.extend(value);
+        } else {
+            options.push(word);
         }
-        extra_args
     }
-}
-
-fn selects_step(word: &str) -> bool {
-    let name = word.split_once('=').map_or(word, |(name, _)| name);
-    STEP_OPTIONS.contains(&name)
+    (options, node_args)
 }
 
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
@@ -215,35 +194,22 @@ fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
 
 /// Returns a task for each selected suite, with its program and the overrides from the command line.
 fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task>> {
-    let mut extra_args = ExtraArgs::parse(&options.extra);
+    let (extra_options, mut node_args) = split_extra_args(&options.extra);
     if let Some(step) = &options.strategy {
-        let step = ["--strategy".to_owned(), step.clone()];
-        extra_args.args.extend(step);
+        node_args.extend(["--strategy".to_owned(), step.clone()]);
     }
     let mut suites = selected_suites(options)?;
-    // The arguments and goals of built-in suites apply only to our final solution. Suites from a file are used as
-    // written.
+    // Suites from a file are used as written.
     if options.file.is_none() {
-        let is_other_program =
-            options.bin.is_some() || extra_args.args.iter().any(|word| selects_step(word));
-        let uses_bundled_programs = options.bin.is_none() && options.bin_dir.is_none();
-        if is_other_program {
-            suites = Suite::for_any_program(suites);
-        }
-        for suite in &mut suites {
-            if is_other_program {
-                *suite = suite.for_program_with(&[]);
-            } else if extra_args.args.is_empty() {
-                suite.goal_use = GoalUse::EnforcedInSimulation;
-            } else {
-                suite.goal_use = GoalUse::Waived;
-            }
-            suite.is_our_solution = uses_bundled_programs
-                && (extra_args.args.is_empty() || extra_args.args == ONE_FILE_ARGS);
-        }
+        suites = Suite::adapt(
+            suites,
+            options.bin.as_deref(),
+            options.bin_dir.as_deref(),
+            &node_args,
+        );
     }
-    let mut overrides = TestConfig::of_suite(&extra_args.options, workbench)?;
-    overrides.node_args.append(&mut extra_args.args);
+    let mut overrides = TestConfig::of_suite(&extra_options, workbench)?;
+    overrides.node_args.append(&mut node_args);
     overrides.test_count = options.repeat.or(overrides.test_count);
     let directory = bin_dir(options)?;
     let featured_index = suites::featured(&suites);
@@ -321,6 +287,7 @@ mod tests {
     use clap::Parser;
 
     use super::*;
+    use crate::suite::{GoalUse, ONE_FILE_ARGS};
 
     #[derive(Parser)]
     struct CommandLine {

@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::{Bench, Metric, Metrics, RunResult, SuiteResult};
 use crate::check::Verdict;
-use crate::suite::Suite;
+use crate::suite::{ONE_FILE_ARGS, Suite, selects_step};
 
 const REFERENCE_JSON: &str = include_str!("../../reference.json");
 
@@ -55,28 +56,37 @@ impl Reference {
         references
     }
 
+    /// Returns the suite that `name` selects for a ranking, along with any other suites that run the same test, such as
+    /// 3d and 3e.
+    pub(crate) fn ranked_suites(name: &str) -> Result<Vec<Suite>> {
+        let mut rankable_suites = Suite::named("all")?;
+        rankable_suites.retain(|suite| Reference::for_suite(suite).len() > 1);
+        let Ok(selected_suites) = Suite::select(rankable_suites.clone(), name) else {
+            let known_names: Vec<&str> = rankable_suites.iter().map(|suite| &*suite.name).collect();
+            bail!(
+                "there is no ranking for {name}: expected one of {}, or its workload or number. `eddy suite` runs any \
+                 other test",
+                known_names.join(", ")
+            );
+        };
+        if selected_suites
+            .iter()
+            .any(|suite| suite.options != selected_suites[0].options)
+        {
+            bail!("{name} selects several tests: name one challenge, such as broadcast");
+        }
+        rankable_suites.retain(|suite| suite.options == selected_suites[0].options);
+        Ok(rankable_suites)
+    }
+
     /// Returns whether this is our hardened solution, in any of its configurations.
     pub fn is_solution(&self) -> bool {
-        !self.args.iter().any(|word| word == "--strategy")
+        !self.args.iter().any(|word| selects_step(word))
     }
 
     /// Returns whether this is our one-file solution.
     pub fn is_one_file_solution(&self) -> bool {
-        self.args == ["--strategy", "simple"]
-    }
-
-    /// Returns the label for a chart. A solution's label includes the flags that select it.
-    pub(crate) fn label(&self) -> String {
-        let flags = self.args.join(" ");
-        if self.is_one_file_solution() {
-            format!("one file ({flags})")
-        } else if !self.is_solution() {
-            self.name.clone()
-        } else if flags.is_empty() {
-            "hardened (default)".to_owned()
-        } else {
-            format!("hardened ({flags})")
-        }
+        self.args == ONE_FILE_ARGS
     }
 
     /// Converts the runs of the first `seed_count` seeds to a result for `suite`.

@@ -1,10 +1,12 @@
 //! Formats a comparison of several programs on one official test, as a table, a chart or JSON.
 
+use std::path::{Path, PathBuf};
+
 use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use eddy_bench::text::{counted, shortened};
 use serde_json::{Value as Json, json};
 
-use crate::results::{Assessment, Bench, Metric, Spread, SuiteResult, bound, number};
+use crate::results::{Assessment, Bench, Metric, Reference, Spread, SuiteResult, bound, number};
 use crate::suite::Suite;
 use crate::table::{Table, wrapped};
 
@@ -14,22 +16,42 @@ const NAME_CHARS_MAX: usize = 22;
 /// The results of several programs.
 pub struct Ranking {
     /// The challenges that share the test, such as 3d and 3e. There is at least one.
-    pub suites: Vec<Suite>,
+    suites: Vec<Suite>,
     /// A one-line description of the test's options.
-    pub conditions: String,
-    pub entries: Vec<Entry>,
+    conditions: String,
+    entries: Vec<Entry>,
 }
 
 /// The runs of one program.
-pub struct Entry {
-    pub name: String,
+struct Entry {
+    name: String,
     /// The label that replaces the name in the chart.
-    pub label: Option<String>,
-    pub kind: Kind,
-    pub result: SuiteResult,
+    label: String,
+    kind: Kind,
+    result: SuiteResult,
 }
 
 impl Entry {
+    /// Creates the entry for a step of our lesson. The label of a solution includes the flags that select it.
+    fn of_step(step: &Reference, result: SuiteResult) -> Entry {
+        let flags = step.args.join(" ");
+        let (kind, label) = if step.is_one_file_solution() {
+            (Kind::Solution, format!("one file ({flags})"))
+        } else if !step.is_solution() {
+            (Kind::Step, step.name.clone())
+        } else if flags.is_empty() {
+            (Kind::Solution, "hardened (default)".to_owned())
+        } else {
+            (Kind::Solution, format!("hardened ({flags})"))
+        };
+        Entry {
+            name: step.name.clone(),
+            label,
+            kind,
+            result,
+        }
+    }
+
     fn metric_range(&self, metric: &Metric) -> Option<Span> {
         let Spread { min, median, max } = Spread::of(&self.result.runs, metric)?;
         Some(Span {
@@ -61,6 +83,38 @@ impl Entry {
 }
 
 impl Ranking {
+    /// Creates the ranking of the user's programs and the steps of our lesson. `results` is in that order.
+    pub fn new(
+        suites: Vec<Suite>,
+        conditions: String,
+        programs: &[PathBuf],
+        steps: &[Reference],
+        results: Vec<SuiteResult>,
+    ) -> Ranking {
+        let mut results = results.into_iter();
+        let mut entries = Vec::new();
+        for (program, result) in programs.iter().zip(&mut results) {
+            let name = distinct_name(program, programs);
+            entries.push(Entry {
+                label: shortened(&name, NAME_CHARS_MAX),
+                name,
+                kind: Kind::Own,
+                result,
+            });
+        }
+        entries.extend(
+            steps
+                .iter()
+                .zip(results)
+                .map(|(step, result)| Entry::of_step(step, result)),
+        );
+        Ranking {
+            suites,
+            conditions,
+            entries,
+        }
+    }
+
     fn title(&self) -> String {
         let challenges: Vec<&str> = self.suites.iter().map(Suite::short_name).collect();
         let plural = if challenges.len() > 1 { "s" } else { "" };
@@ -190,10 +244,7 @@ impl Ranking {
         let [msgs_per_op, latencies @ ..] = &Metric::MAIN;
         let point = |entry: &Entry| {
             Some(Point {
-                name: entry
-                    .label
-                    .clone()
-                    .unwrap_or_else(|| shortened(&entry.name, NAME_CHARS_MAX)),
+                name: entry.label.clone(),
                 kind: entry.kind,
                 is_correct: entry.result.is_correct(),
                 msgs_per_op: entry.metric_range(msgs_per_op)?,
@@ -241,5 +292,19 @@ impl Ranking {
             json
         };
         self.entries.iter().map(entry).collect()
+    }
+}
+
+/// Returns the file name of a program, or its whole path if another program has the same file name.
+fn distinct_name(program: &Path, all_programs: &[PathBuf]) -> String {
+    let programs_with_same_name = all_programs
+        .iter()
+        .filter(|other| other.file_name() == program.file_name());
+    match program
+        .file_name()
+        .filter(|_| programs_with_same_name.count() == 1)
+    {
+        Some(name) => name.to_string_lossy().into_owned(),
+        None => program.display().to_string(),
     }
 }
