@@ -3,13 +3,16 @@
 
 use std::path::Path;
 
+use eddy_bench::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
 use super::job::Job;
 use super::{Request, Task};
 use crate::Workbench;
 use crate::results::{Bench, Metrics, ReferenceRun, RunResult};
-use crate::simulation::{Load, Simulation};
+use crate::seed::Seed;
+use crate::simulation::Run;
+use crate::spec::RunPlan;
 use crate::suite::Suite;
 
 /// Returns the simulated job for the official test of a challenge, as every command would run it.
@@ -44,26 +47,14 @@ pub fn reference_run<M: IntoNode + 'static>(
     make_node: impl Fn(&Context) -> M + Clone + 'static,
 ) -> ReferenceRun {
     let spec = official_job(challenge).spec;
-    let settings = &spec.settings;
-    let mut load = Load::of_any(spec.workload.clone())
-        .rate(settings.rate)
-        .time_limit(settings.time_limit)
-        .concurrency(settings.concurrency);
-    for (name, value) in settings.options.iter() {
-        load = load.option(name, value);
-    }
-    if let Some(availability) = settings.availability {
-        load = load.availability(availability);
-    }
-    let mut simulation = Simulation::new(seed)
-        .nodes(settings.nodes.len(), make_node)
-        .latency(spec.latency)
-        .check_convergence();
-    for name in spec.config.faults() {
-        let fault = spec.faults.find(&name).expect("the test has its faults");
-        simulation = simulation.nemesis(fault.schedule(spec.config.nemesis_interval()));
-    }
-    let run = simulation.run_once(load);
+    let run_plan = RunPlan::new(&spec, Seed(seed)).expect("the official options fit together");
+    let host = SimulatedHost::new(
+        NodeFactory::new(make_node),
+        &spec.settings.nodes,
+        Seed(seed),
+    )
+    .expect("a runtime without I/O can be built");
+    let run = Run::perform(run_plan.runner_plan(), host, run_plan.summary());
     assert!(run.failure().is_none(), "{:?}", run.failure());
     ReferenceRun::of(&RunResult {
         seed: Some(seed),
