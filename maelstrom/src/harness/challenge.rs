@@ -1,7 +1,6 @@
 //! Builds the tasks for a challenge, as in `eddy test 3c`.
 
 use anyhow::{Result, ensure};
-use eddy_bench::host::Command;
 
 use super::{Purpose, Storage, Task};
 use crate::Workbench;
@@ -22,7 +21,7 @@ impl Challenge {
     ///
     /// Returns an error if the program cannot run, or if an option conflicts with the challenge.
     pub fn tasks(&self, overrides: &TestConfig, workbench: &Workbench) -> Result<Vec<Task>> {
-        Command::new(overrides.program(), Vec::new())?;
+        overrides.command()?;
         ensure!(
             overrides.node.is_empty()
                 && overrides.nodes.is_none()

@@ -15,7 +15,7 @@ use crate::results::{Metrics, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{Output, RunPlan, TestSpec, Verbosity, is_fatal_to_all_runs, record};
 use crate::steering::Person;
-use eddy_bench::host::{self, Interrupted, Interrupts, ProcessHost, SupervisedHost};
+use eddy_bench::host::{Interrupted, Interrupts, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
 /// The connection between a live run and the users who watch and control it.
@@ -88,7 +88,7 @@ pub fn run_and_check(
     if interrupts.arrived() {
         return Err(Interrupted.into());
     }
-    let command = host::Command::new(spec.config.program(), spec.config.node_args.clone())?;
+    let command = spec.config.command()?;
     if spec.config.is_simulated() {
         SupervisedHost::check_available()?;
     }
@@ -114,7 +114,7 @@ pub fn run_and_check(
     recorder.console.info(&record.description);
     let launch_message = format!("launching {}", record.program.join(" "));
     recorder.console.info(&launch_message);
-    let outcome = run_cluster(&run, command, &directory, session, &mut recorder);
+    let outcome = run_cluster(&run, &directory, session, &mut recorder);
     let mut console = recorder.finish(&mut write_errors);
     let mut outcome = outcome.inspect_err(|error| {
         // Ignore a write failure, because the run's error is printed anyway.
@@ -221,13 +221,12 @@ fn check_history(run: &RunPlan<'_>, outcome: &Outcome, is_interrupted: bool) -> 
 /// Runs the nodes and the clients.
 fn run_cluster(
     run: &RunPlan<'_>,
-    command: host::Command,
     directory: &RunDirectory,
     session: Option<LiveSession<'_>>,
     recorder: &mut Recorder,
 ) -> Result<Outcome> {
     let config = &run.test.config;
-    let (nodes, log_dir) = (&run.settings.nodes, directory.file("node-logs"));
+    let log_dir = directory.file("node-logs");
     let mut plan = Plan {
         message_log: recorder.messages.take(),
         log_sent: config.log_net_send,
@@ -235,16 +234,14 @@ fn run_cluster(
         ..run.runner_plan()
     };
     if config.is_simulated() {
-        let mut host = SupervisedHost::new(command, nodes, Some(&log_dir), run.seed_of_nodes())?
-            .echo_stderr(config.log_stderr)
-            .preempt(run.preempt)
-            .limit_messages(run.test.message_limit);
+        let mut host = run
+            .supervised_host(Some(&log_dir))?
+            .echo_stderr(config.log_stderr);
         return Ok(runner::run(plan, &mut host, recorder));
     }
-    let mut host = ProcessHost::new(command, nodes, &log_dir)?
-        .echo_stderr(config.log_stderr)
-        .watch_states(session.is_some() || run.watches_states_in_real_time());
+    let mut host = run.process_host(&log_dir)?.echo_stderr(config.log_stderr);
     if let Some(session) = session {
+        host = host.watch_states(true);
         let waker = host.waker()?;
         session.live.attach(directory.path(), move || waker.wake());
         plan.prefix = session.prefix.map(|(prefix, _)| prefix);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use eddy_bench::host::{CannotSimulate, Command, Interrupted};
+use eddy_bench::host::{CannotSimulate, Interrupted};
 use eddy_bench::stderr::eprint_line;
 
 use super::replay::{find_replay_difference, replay_differs_warning};
@@ -65,7 +65,7 @@ pub fn run_in_memory_with_replay(spec: &TestSpec, seed: Seed) -> Result<RunResul
 pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResult {
     let crash = error.downcast_ref::<Crashed>();
     let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
-    let ending = if crash.is_some() || Command::new(spec.config.program(), Vec::new()).is_err() {
+    let ending = if crash.is_some() || spec.config.command().is_err() {
         Ending::Aborted
     } else if error.is::<CannotSimulate>() {
         Ending::NotSimulated
@@ -105,7 +105,7 @@ impl Finished {
 ///
 /// Returns an error if the directory cannot be created, or if a file in it cannot be written.
 pub fn store_run(plan: &RunPlan<'_>, run: &Run) -> Result<PathBuf> {
-    let record = record(plan, &plan.command()?);
+    let record = record(plan, &plan.test.config.command()?);
     let mut page = run.store(Path::new("store"), &record, Some(report::write))?;
     page.pop();
     Ok(page)

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use eddy_bench::host::Command;
 
 use super::Seeds;
 use super::values::{
@@ -216,6 +217,11 @@ impl TestConfig {
     /// solution.
     pub fn program(&self) -> &Path {
         self.bin.as_deref().unwrap_or(Path::new(""))
+    }
+
+    /// Returns the command that starts a node, or an error if the program cannot run.
+    pub fn command(&self) -> anyhow::Result<Command> {
+        Command::new(self.program(), self.node_args.clone())
     }
 
     /// Returns the name of the workload. As in Maelstrom, the default is `lin-kv`.

@@ -5,6 +5,7 @@
 
 use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -22,7 +23,7 @@ use crate::suite::Suite;
 use crate::workload::Settings;
 use eddy_bench::generator::PinnedOperation;
 use eddy_bench::host::{
-    CannotSimulate, Command, Interrupted, ProcessHost, SupervisedHost, scratch_directory,
+    CannotSimulate, Host, Interrupted, ProcessHost, SupervisedHost, scratch_directory,
 };
 use eddy_bench::runner::Plan;
 use eddy_bench::text::counted;
@@ -42,8 +43,6 @@ pub struct RunPlan<'a> {
     pub seed: Seed,
     pub settings: Settings,
     pub latency: Latency,
-    /// Whether the simulator may preempt a node's threads at locks and writes. The seed decides when.
-    pub preempt: bool,
     fault_free_tail: Duration,
     commands: Option<steering::Schedule>,
     /// The configuration that was sampled from the seed, if the test is a swarm.
@@ -99,7 +98,6 @@ impl RunPlan<'_> {
             seed,
             settings: test.settings.clone(),
             latency: test.latency,
-            preempt: test.config.preempt,
             fault_free_tail: Duration::ZERO,
             commands: test.commands.clone(),
             swarm_sample: None,
@@ -209,48 +207,39 @@ impl RunPlan<'_> {
     }
 
     /// Simulates a plan from [`runner_plan`](RunPlan::runner_plan) in memory, as [`TestSpec::simulate`] does.
-    pub fn simulate(&self, mut plan: Plan) -> Result<Run> {
-        let host = SupervisedHost::new(
-            self.command()?,
-            &self.settings.nodes,
-            None,
-            self.seed_of_nodes(),
-        )?
-        .preempt(self.preempt)
-        .limit_messages(self.test.message_limit);
-        plan.keeps_states = true;
-        Run::perform(plan, host, self.summary()).unless_failure(is_fatal_to_all_runs)
+    pub fn simulate(&self, plan: Plan) -> Result<Run> {
+        self.run_in_memory(plan, self.supervised_host(None)?)
     }
 
     /// Performs the run in real time without storing it. Setting `is_canceled` ends the run like an interrupt.
     pub fn run_in_real_time(&self, is_canceled: Arc<AtomicBool>) -> Result<Run> {
         let scratch = scratch_directory()?;
-        let logs = scratch.path().join("node-logs");
-        let host = ProcessHost::new(self.command()?, &self.settings.nodes, &logs)?
-            .watch_states(self.watches_states_in_real_time())
-            .cancel_on(is_canceled);
-        let plan = Plan {
-            keeps_states: true,
-            ..self.runner_plan()
-        };
+        let host = self.process_host(&scratch.path().join("node-logs"))?;
+        self.run_in_memory(self.runner_plan(), host.cancel_on(is_canceled))
+    }
+
+    fn run_in_memory(&self, mut plan: Plan, host: impl Host) -> Result<Run> {
+        plan.keeps_states = true;
         Run::perform(plan, host, self.summary()).unless_failure(is_fatal_to_all_runs)
     }
 
-    /// Returns whether real-time nodes are asked to report their state.
-    pub fn watches_states_in_real_time(&self) -> bool {
-        self.settings.rate <= STATE_REPORTING_RATE_MAX
-    }
-
-    /// Returns the command that starts a node, or an error if the program cannot run.
-    pub fn command(&self) -> Result<Command> {
+    /// Returns the host that runs the nodes in virtual time. Their logs are written to `log_dir`, if it is given.
+    pub fn supervised_host(&self, log_dir: Option<&Path>) -> Result<SupervisedHost> {
         let config = &self.test.config;
-        Command::new(config.program(), config.node_args.clone())
+        let seed = config
+            .shrunk
+            .as_ref()
+            .map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed));
+        let host = SupervisedHost::new(config.command()?, &self.settings.nodes, log_dir, seed)?;
+        Ok(host
+            .preempt(config.preempt)
+            .limit_messages(self.test.message_limit))
     }
 
-    /// Returns the seed for the nodes' random numbers and thread scheduling.
-    pub fn seed_of_nodes(&self) -> Seed {
-        let reduction = self.test.config.shrunk.as_ref();
-        reduction.map_or(self.seed, |reduction| reduction.seed_of_nodes(self.seed))
+    /// Returns the host that runs the nodes in real time.
+    pub fn process_host(&self, log_dir: &Path) -> Result<ProcessHost> {
+        let host = ProcessHost::new(self.test.config.command()?, &self.settings.nodes, log_dir)?;
+        Ok(host.watch_states(self.settings.rate <= STATE_REPORTING_RATE_MAX))
     }
 
     /// Returns the suites whose official targets apply. No targets apply to a swarm run or a shrunk run, because such
@@ -304,7 +293,7 @@ impl RunPlan<'_> {
             None if config.is_simulated() => ", simulated",
             None => "",
         };
-        let preemption_note = if self.preempt {
+        let preemption_note = if config.preempt {
             ", with preemption"
         } else {
             ""

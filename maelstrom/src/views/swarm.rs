@@ -53,7 +53,7 @@ impl Coverage {
         };
         let node_count = settings.nodes.len();
         self.run_count += 1;
-        self.preempted_count += usize::from(plan.preempt);
+        self.preempted_count += usize::from(plan.test.config.preempt);
         self.node_range = widen(self.node_range, node_count);
         self.clients_per_node_range = widen(
             self.clients_per_node_range,

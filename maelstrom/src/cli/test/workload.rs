@@ -1,7 +1,7 @@
 //! `eddy test -w NAME`: runs a workload with custom options, and reports the verdict with Maelstrom's exit codes.
 
 use anyhow::{Result, bail};
-use eddy_bench::host::{Command, Interrupts, SupervisedHost};
+use eddy_bench::host::{Interrupts, SupervisedHost};
 use eddy_bench::stderr::eprint_line;
 use jiff::ZonedDateTime;
 
@@ -40,7 +40,7 @@ pub(super) fn run(
         _ => {}
     }
     // Report a missing program before any conflict between options.
-    Command::new(config.program(), Vec::new())?;
+    config.command()?;
     if config.is_simulated() {
         SupervisedHost::check_available()?;
     }
