@@ -6,13 +6,13 @@ mod installation;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::Duration;
-use std::{fs, thread};
 
 use anyhow::{Context, Result, anyhow, bail};
 use eddy_bench::host::{Interrupted, Interrupts};
 use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::{MAELSTROM_STORE, MaelstromFailure, RunDirectory};
+use eddy_bench::store::{MAELSTROM_STORE, MaelstromFailure, RunDirectory, create_in_store};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::history::History;
@@ -55,7 +55,8 @@ impl Maelstrom {
         let store = root.join(MAELSTROM_STORE);
         // Maelstrom always writes to `store` in its working directory.
         let directory = store.parent().unwrap_or(root);
-        create_store(root, directory)?;
+        create_in_store(root, directory)
+            .with_context(|| format!("cannot create {}", directory.display()))?;
         let earlier_runs = find_runs(&store);
         let options = TestConfig {
             bin: None,
@@ -140,19 +141,6 @@ impl Maelstrom {
             }
         }
     }
-}
-
-/// Creates Maelstrom's working directory inside the store at `root`. A new store gets a `.gitignore` file, as it does
-/// when Eddy performs the run.
-fn create_store(root: &Path, directory: &Path) -> Result<()> {
-    let is_new = !root.exists();
-    fs::create_dir_all(directory)
-        .with_context(|| format!("cannot create {}", directory.display()))?;
-    if is_new {
-        // Ignore errors, because runs do not need this file.
-        let _ = fs::write(root.join(".gitignore"), "*\n");
-    }
-    Ok(())
 }
 
 /// Returns the output after the test's progress log. The log is skipped because it may quote a node's exceptions.

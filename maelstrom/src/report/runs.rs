@@ -1,9 +1,9 @@
 //! Finds the runs in a store.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use eddy_bench::store::{MAELSTROM_STORE, is_copied_link};
+use walkdir::{DirEntry, WalkDir};
 
 use super::RunDirectory;
 
@@ -15,8 +15,10 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     }
     let mut runs: Vec<PathBuf> = [store, &store.join(MAELSTROM_STORE)]
         .into_iter()
-        .flat_map(subdirectories)
-        .flat_map(|workload| subdirectories(&workload))
+        .flat_map(|store| WalkDir::new(store).min_depth(2).max_depth(2))
+        .flatten()
+        .filter(|entry| entry.file_type().is_dir())
+        .map(DirEntry::into_path)
         .filter(|run| is_run(run))
         .collect();
     // A directory's name is the run's start time.
@@ -34,11 +36,4 @@ pub(super) fn is_run(path: &Path) -> bool {
     let marker_files = ["test.json", "eddy.log", "jepsen.log"];
     RunDirectory::open(path).has_history()
         || marker_files.iter().any(|name| path.join(name).is_file())
-}
-
-/// Returns the subdirectories of a directory, excluding symbolic links.
-fn subdirectories(path: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(path).into_iter().flatten().flatten();
-    let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-    directories.map(|entry| entry.path()).collect()
 }

@@ -11,11 +11,12 @@ use crate::check::Results;
 use crate::history::{Kind, Operation};
 use crate::report::LineStream;
 use crate::spec::Verbosity;
+use anyhow::Result;
 use eddy_bench::limits::RUN_LOG_BYTES;
 use eddy_bench::progress;
 use eddy_bench::runner::Observer;
 use eddy_bench::stderr::eprint_line;
-use eddy_bench::store::is_copied_link;
+use eddy_bench::store::{is_copied_link, write_warnings};
 use eddy_bench::terminal::escaped;
 pub(crate) use eddy_bench::terminal::print;
 use eddy_bench::text::counted;
@@ -51,8 +52,8 @@ pub fn format_conclusion(results: &Results) -> String {
 /// Reports the progress of a run on standard error, as log lines or a progress bar. Also writes the log lines to
 /// `eddy.log`.
 pub struct Console {
-    /// `None` if the file could not be created.
-    log: Option<LineStream<String>>,
+    /// `None` once the log is closed.
+    log: Option<Result<LineStream<String>>>,
     /// The total size of the messages submitted to the log, including any beyond its limit.
     logged_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
@@ -67,9 +68,9 @@ pub struct Console {
 
 impl Console {
     /// Creates a console that also writes to `log`.
-    pub fn new(log: Option<LineStream<String>>, verbosity: Verbosity) -> Console {
+    pub fn new(log: Result<LineStream<String>>, verbosity: Verbosity) -> Console {
         Console {
-            log,
+            log: Some(log),
             logged_bytes: Cell::new(0),
             bar: None,
             shown_second: None,
@@ -120,10 +121,9 @@ impl Console {
     }
 
     /// Removes the progress bar and closes the log. Returns an error message if the log could not be written.
-    pub fn finish(&mut self) -> Option<String> {
+    pub fn finish(&mut self) -> Vec<String> {
         self.clear_progress();
-        let error = self.log.take()?.finish().err()?;
-        Some(format!("not written: {error:#}"))
+        write_warnings(self.log.take().map(|log| log?.finish()))
     }
 
     fn emit(&self, level: &str, text: &str, is_shown: bool) {
@@ -153,7 +153,7 @@ impl Console {
 
     /// Writes a line to the log only.
     pub fn log(&self, level: &str, text: &str) {
-        if let Some(log) = &self.log {
+        if let Some(Ok(log)) = &self.log {
             log.push(format!("{} {level}\t{text}", timestamp()));
         }
     }

@@ -1,7 +1,7 @@
 //! Tracks the runs that this process adds to `store/`, so that `--watch` can delete outdated runs and Eddy can warn
 //! about a large store.
 
-use std::fs;
+use std::fs::{self, Metadata};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,6 +9,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
 use eddy_bench::stderr::eprint_line;
+use walkdir::WalkDir;
 
 use crate::report::RunDirectory;
 
@@ -90,12 +91,9 @@ pub fn warn_if_store_is_large() {
 
 /// Returns the total size of the files below a directory. Links and unreadable entries are skipped.
 fn directory_size(directory: &Path) -> u64 {
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    entries
-        .map(|entry| match entry.metadata() {
-            Ok(entry_metadata) if entry_metadata.is_dir() => directory_size(&entry.path()),
-            Ok(entry_metadata) => entry_metadata.len(),
-            Err(_) => 0,
-        })
-        .sum()
+    let entries = WalkDir::new(directory).into_iter().flatten();
+    let files = entries
+        .filter_map(|entry| entry.metadata().ok())
+        .filter(Metadata::is_file);
+    files.map(|file| file.len()).sum()
 }

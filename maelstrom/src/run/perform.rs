@@ -4,8 +4,9 @@ use std::fmt;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use eddy_bench::store::write_warnings;
 
-use super::recorder::{Recorder, SCHEDULE_FILE, record_write_error};
+use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::verify_stored_replay;
 use super::{CheckedRun, Finished, housekeeping, unchecked};
 use crate::check::{self, Results, Verdict};
@@ -104,13 +105,12 @@ pub fn run_and_check(
     if let Some((_, resume_command)) = session.iter().find_map(|session| session.prefix.as_ref()) {
         record.command = Some(resume_command.clone());
     }
-    let mut write_errors = Vec::new();
-    record_write_error(&mut write_errors, directory.begin(&record));
+    let mut write_errors = write_warnings([directory.begin(&record)]);
     unchecked::install_exit_hook(&interrupts, &directory, &record, true, output);
     let reporter = session
         .as_ref()
         .map(|session| session.live.reporter.clone());
-    let mut recorder = Recorder::create(&directory, spec, verbosity, reporter, &mut write_errors);
+    let mut recorder = Recorder::create(&directory, spec, verbosity, reporter);
     recorder.console.info(&record.description);
     let launch_message = format!("launching {}", record.program.join(" "));
     recorder.console.info(&launch_message);
@@ -228,7 +228,7 @@ fn run_cluster(
     let config = &run.test.config;
     let log_dir = directory.file("node-logs");
     let mut plan = Plan {
-        message_log: recorder.messages.take(),
+        message_log: recorder.take_message_log(),
         log_sent: config.log_net_send,
         log_received: config.log_net_recv,
         ..run.runner_plan()

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use eddy_bench::store::write_warnings;
 
 use super::console::Console;
 use crate::history::Operation;
@@ -19,26 +20,14 @@ use eddy_bench::trace::{LogLine, NodeState, StateReport};
 /// The file in a run's directory that records the timed commands, such as the faults that a live viewer injects.
 pub const SCHEDULE_FILE: &str = "schedule.jsonl";
 
-/// Adds a message to `write_errors` if writing a file failed.
-pub fn record_write_error(write_errors: &mut Vec<String>, result: Result<()>) {
-    write_errors.extend(result.err().map(|error| format!("not written: {error:#}")));
-}
-
-/// Returns the file if it was created. Otherwise, adds the error to `write_errors` and returns `None`.
-fn ok_or_record_error<T>(write_errors: &mut Vec<String>, file: Result<T>) -> Option<T> {
-    file.map_err(|error| record_write_error(write_errors, Err(error)))
-        .ok()
-}
-
-/// Writes the events of a run to the console and the store.
+/// Writes the events of a run to the console and the store. If a file cannot be created, the run continues without it.
 pub struct Recorder {
     pub console: Console,
-    /// `None` if the file could not be created.
-    history: Option<LineStream<Operation>>,
-    /// `None` if the file could not be created, or after the runner has taken it.
-    pub messages: Option<MessageLog>,
-    /// `None` if the run has no timed commands, or if the file could not be created.
-    commands: Option<LineStream<ScheduledCommand>>,
+    history: Result<LineStream<Operation>>,
+    /// `Ok(None)` after the runner has taken the log.
+    messages: Result<Option<MessageLog>>,
+    /// `None` if the run has no timed commands.
+    commands: Option<Result<LineStream<ScheduledCommand>>>,
     /// The directory of the run.
     directory: PathBuf,
     /// `None` until a node reports its state.
@@ -56,7 +45,6 @@ impl Recorder {
         spec: &TestSpec,
         verbosity: Verbosity,
         reporter: Option<Reporter>,
-        write_errors: &mut Vec<String>,
     ) -> Recorder {
         let messages = directory.file(MESSAGES_FILE);
         let messages = File::create(&messages)
@@ -72,12 +60,11 @@ impl Recorder {
                 |command: &ScheduledCommand, line: &mut String| line.push_str(&command.to_line()),
             )
         });
-        let log = ok_or_record_error(write_errors, directory.log_stream());
         Recorder {
-            console: Console::new(log, verbosity),
-            history: ok_or_record_error(write_errors, directory.history_stream()),
-            messages: ok_or_record_error(write_errors, messages),
-            commands: commands.and_then(|file| ok_or_record_error(write_errors, file)),
+            console: Console::new(directory.log_stream(), verbosity),
+            history: directory.history_stream(),
+            messages: messages.map(Some),
+            commands,
             directory: directory.path().to_owned(),
             states: None,
             node_log: None,
@@ -91,24 +78,28 @@ impl Recorder {
         [&mut self.console as _].into_iter().chain(reporter)
     }
 
+    /// Takes the message log, which the runner writes.
+    pub fn take_message_log(&mut self) -> Option<MessageLog> {
+        self.messages.as_mut().ok()?.take()
+    }
+
     /// Closes the files, and returns the console.
     pub fn finish(self, write_errors: &mut Vec<String>) -> Console {
         let results = [
-            self.history.map(LineStream::finish),
-            self.commands.map(LineStream::finish),
+            Some(self.history.and_then(LineStream::finish)),
+            Some(self.messages.map(drop)),
+            self.commands.map(|commands| commands?.finish()),
             self.states.map(|states| states?.finish()),
             self.node_log.map(|lines| lines?.finish()),
         ];
-        for result in results.into_iter().flatten() {
-            record_write_error(write_errors, result);
-        }
+        write_errors.extend(write_warnings(results.into_iter().flatten()));
         self.console
     }
 }
 
 impl Observer for Recorder {
     fn operation(&mut self, operation: &Operation) {
-        if let Some(history) = &self.history {
+        if let Ok(history) = &self.history {
             history.push(operation.clone());
         }
         self.observers()
@@ -116,7 +107,7 @@ impl Observer for Recorder {
     }
 
     fn command(&mut self, at: Duration, command: &Command) {
-        if let Some(commands) = &self.commands {
+        if let Some(Ok(commands)) = &self.commands {
             let command = command.clone();
             commands.push(ScheduledCommand { at, command });
         }

@@ -101,9 +101,8 @@ impl RunDirectory {
     ///
     /// Returns an error if the directory or the link cannot be created.
     pub fn create(root: &Path, workload: &str) -> Result<RunDirectory> {
-        let is_new_store = !root.exists();
         let workload_directory = root.join(workload);
-        fs::create_dir_all(&workload_directory)
+        create_in_store(root, &workload_directory)
             .with_context(|| format!("{}", workload_directory.display()))?;
         let mut run = loop {
             let time = ZonedDateTime::now()
@@ -118,10 +117,6 @@ impl RunDirectory {
                 Err(error) => return Err(error).with_context(|| format!("{}", path.display())),
             }
         };
-        if is_new_store {
-            // Add a `.gitignore`, because runs are large and should not be committed by accident.
-            run.write_ignore_file(root);
-        }
         run.root = Some(root.to_owned());
         let current = root.join("current");
         // Copying a store can turn the link into a directory. Leave it alone here; `link_latest` warns the user later.
@@ -282,25 +277,6 @@ impl RunDirectory {
         ])
     }
 
-    /// Writes the results files for a run that was not checked. The verdict is unknown, and `reason` is stored as the
-    /// explanation. `is_interrupted` is stored too, because it affects a later check of the history. Returns the
-    /// content of `results.json`.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if a file cannot be written.
-    pub fn write_unchecked(
-        &self,
-        record: &RunRecord,
-        is_interrupted: bool,
-        reason: &str,
-    ) -> Result<serde_json::Value> {
-        let (edn, json) = results::unchecked_results(record, is_interrupted, reason);
-        self.write("results.edn", &format!("{edn:#}\n"))?;
-        self.write("results.json", &format!("{json:#}\n"))?;
-        Ok(json)
-    }
-
     fn write(&self, name: &str, text: &str) -> Result<()> {
         links::replace_atomically(&self.file(name), |temp_path| fs::write(temp_path, text))
     }
@@ -325,15 +301,26 @@ impl RunDirectory {
         };
         write().with_context(|| format!("{}", path.display()))
     }
+}
 
-    fn write_ignore_file(&self, root: &Path) {
+/// Creates a directory in the store at `root`. A new store gets a `.gitignore`, because runs are large and should not
+/// be committed by accident.
+///
+/// # Errors
+///
+/// Returns an error if the directory cannot be created.
+pub fn create_in_store(root: &Path, directory: &Path) -> std::io::Result<()> {
+    let is_new_store = !root.exists();
+    fs::create_dir_all(directory)?;
+    if is_new_store {
         // Ignore errors, because nothing depends on this file.
         let _ = fs::write(root.join(".gitignore"), "*\n");
     }
+    Ok(())
 }
 
 /// Returns a warning for each write that failed.
-fn write_warnings(results: impl IntoIterator<Item = Result<()>>) -> Vec<String> {
+pub fn write_warnings(results: impl IntoIterator<Item = Result<()>>) -> Vec<String> {
     let failures = results.into_iter().filter_map(Result::err);
     failures
         .map(|error| format!("not written: {error:#}"))

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::Result;
 use serde_json::{Value as Json, json};
 
-use super::{RunRecord, RunSummary};
+use super::{RunDirectory, RunRecord, RunSummary};
 use crate::check::explanation::Explanation;
 use crate::check::{Finding, Results, Verdict};
 use crate::edn::InOrder;
@@ -98,32 +99,43 @@ impl RunSummary<'_> {
     }
 }
 
-/// Returns the contents of `results.edn` and `results.json` for a run that was not checked.
-pub(super) fn unchecked_results(
-    record: &RunRecord,
-    is_interrupted: bool,
-    reason: &str,
-) -> (InOrder<'static>, Json) {
-    let unknown = Verdict::Unknown;
-    let edn = InOrder(vec![
-        ("error", reason.into()),
-        ("interrupted", is_interrupted.into()),
-        ("valid?", unknown.to_edn()),
-    ]);
-    let json = json!({
-        "valid?": unknown.name(),
-        "verdict": unknown.name(),
-        "interrupted": is_interrupted,
-        "explanation": { "text": reason, "findings": [] },
-        "seed": record.seed,
-        "options": record,
-        "command": record.command,
-        "figures": {},
-        "latencies": null,
-        "warnings": [],
-        "page": null,
-    });
-    (edn, json)
+impl RunDirectory {
+    /// Writes the results files for a run that was not checked. The verdict is unknown, and `reason` is stored as the
+    /// explanation. `is_interrupted` is stored too, because it affects a later check of the history. Returns the
+    /// content of `results.json`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a file cannot be written.
+    pub fn write_unchecked(
+        &self,
+        record: &RunRecord,
+        is_interrupted: bool,
+        reason: &str,
+    ) -> Result<Json> {
+        let unknown = Verdict::Unknown;
+        let edn = InOrder(vec![
+            ("error", reason.into()),
+            ("interrupted", is_interrupted.into()),
+            ("valid?", unknown.to_edn()),
+        ]);
+        let json = json!({
+            "valid?": unknown.name(),
+            "verdict": unknown.name(),
+            "interrupted": is_interrupted,
+            "explanation": { "text": reason, "findings": [] },
+            "seed": record.seed,
+            "options": record,
+            "command": record.command,
+            "figures": {},
+            "latencies": null,
+            "warnings": [],
+            "page": null,
+        });
+        self.write("results.edn", &format!("{edn:#}\n"))?;
+        self.write("results.json", &format!("{json:#}\n"))?;
+        Ok(json)
+    }
 }
 
 fn node_logs(results: &Results) -> Json {
