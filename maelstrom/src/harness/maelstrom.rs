@@ -158,15 +158,10 @@ fn write_pages_and_explain(
     spec: &TestSpec,
     history: &History,
 ) -> RunResult {
-    let pages = match write_for_maelstrom(run, &*spec.workload, history, &result.warnings) {
-        Ok(pages) => pages,
-        Err(error) => {
-            print_warnings(run, vec![format!("the report is missing: {error:#}")]);
-            return result;
-        }
-    };
-    print_warnings(run, pages.problems);
-    match pages.results {
+    let (results, problems) = write_for_maelstrom(run, &*spec.workload, history, &result.warnings)
+        .unwrap_or_else(|error| (None, vec![format!("the report is missing: {error:#}")]));
+    print_warnings(run, problems);
+    match results {
         Some(results) if Some(results.verdict()) == result.verdict() => RunResult {
             explanation: results.explanation(),
             anomalies: results.failures(),

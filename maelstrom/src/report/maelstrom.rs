@@ -14,15 +14,8 @@ use crate::workload::Workload;
 /// `maelstrom-`.
 const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 
-/// The outcome of writing the report for a Maelstrom run.
-pub struct MaelstromPages {
-    /// The results from rechecking the history with Eddy, or `None` if the run aborted.
-    pub results: Option<Results>,
-    /// A warning for each page that could not be written.
-    pub problems: Vec<String>,
-}
-
-/// Rechecks the history of a Maelstrom run, and writes the report into the run's directory.
+/// Rechecks the history of a Maelstrom run, and writes the report into the run's directory. Returns the
+/// results of that check, unless the run aborted, and a warning for each page that could not be written.
 ///
 /// # Errors
 ///
@@ -33,7 +26,7 @@ pub fn write_for_maelstrom(
     workload: &dyn Workload,
     history: &History,
     warnings: &[Warning],
-) -> Result<MaelstromPages> {
+) -> Result<(Option<Results>, Vec<String>)> {
     for name in CONFLICTING_FILE_NAMES
         .into_iter()
         .filter(|name| run.file(name).exists())
@@ -67,5 +60,5 @@ pub fn write_for_maelstrom(
         ..RunSummary::of(&record, history)
     };
     let problems = super::write(run.path(), &summary, results.as_mut());
-    Ok(MaelstromPages { results, problems })
+    Ok((results, problems))
 }

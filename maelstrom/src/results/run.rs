@@ -21,7 +21,7 @@ const INSUFFICIENT_EVIDENCE_FAILURES: [&str; 2] = ["stats", "empty-transaction-g
 
 /// The result of one run on Eddy or Maelstrom. The result may come from a run that just finished, from the store, or
 /// from the built-in reference results.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct RunResult {
     /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
@@ -58,11 +58,12 @@ pub struct RunResult {
 }
 
 /// How a run ended.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub enum Ending {
     /// The checkers produced a verdict.
     Checked(Metrics),
     /// A node crashed or did not start.
+    #[default]
     Aborted,
     /// The simulator could not run the program. This does not mean that the program is incorrect.
     NotSimulated,
@@ -93,7 +94,8 @@ impl RunResult {
     pub fn checked(metrics: Metrics) -> RunResult {
         RunResult {
             operations: metrics.operations,
-            ..RunResult::new(Ending::Checked(metrics))
+            ending: Ending::Checked(metrics),
+            ..RunResult::default()
         }
     }
 
@@ -101,27 +103,8 @@ impl RunResult {
     pub fn aborted(reason: String) -> RunResult {
         RunResult {
             explanation: Some(reason),
-            ..RunResult::new(Ending::Aborted)
-        }
-    }
-
-    fn new(ending: Ending) -> RunResult {
-        RunResult {
-            seed: None,
-            ending,
-            explanation: None,
-            log_lines: Vec::new(),
-            anomalies: BTreeSet::new(),
-            warnings: Vec::new(),
-            denied_warnings: None,
-            may_lack_verdict: false,
-            is_valid_in_eddy: false,
-            operations: 0,
-            virtual_time: Duration::ZERO,
-            recovery: None,
-            replay: None,
-            directory: None,
-            load: None,
+            ending: Ending::Aborted,
+            ..RunResult::default()
         }
     }
 

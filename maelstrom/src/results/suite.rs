@@ -112,7 +112,8 @@ impl SuiteResult {
         missed_targets(&self.runs, &self.suite.goals, "our goal")
     }
 
-    fn missed_enforced_goals(&self, runs: &[RunResult]) -> Vec<String> {
+    /// Returns a message for each enforced goal that any of these runs misses.
+    pub fn missed_enforced_goals(&self, runs: &[RunResult]) -> Vec<String> {
         if !self.suite.goal_use.is_enforced() {
             return Vec::new();
         }
@@ -164,7 +165,7 @@ impl SuiteResult {
     }
 
     /// Returns a note for the user if the actual request rate was well below the requested rate.
-    pub fn rate_caveat(&self) -> Option<String> {
+    fn rate_caveat(&self) -> Option<String> {
         let (actual_rate, requested_rate) = (self.low_rate()?, self.settings.as_ref()?.rate);
         Some(format!(
             "The clients reached only {actual_rate:.0} of {requested_rate} ops/s."
@@ -198,7 +199,7 @@ impl SuiteResult {
     }
 
     /// Returns a note for the user if the suite is solved, but Maelstrom's checker would crash on some of the runs.
-    pub fn checker_caveat(&self) -> Option<String> {
+    fn checker_caveat(&self) -> Option<String> {
         let unchecked_runs = || self.runs.iter().filter(|run| run.is_valid_in_eddy);
         let cause = first_statement(unchecked_runs().next()?.explanation.as_deref()?)?;
         let (count, total) = (unchecked_runs().count(), self.runs.len());
@@ -207,17 +208,20 @@ impl SuiteResult {
         })
     }
 
-    /// Returns all caveats about the result, in one line.
-    pub fn caveat(&self) -> Option<String> {
+    /// Returns the caveats about the result, except for the machine's load.
+    pub fn caveats(&self) -> impl Iterator<Item = String> {
         let caveats = [
             self.change_caveat(),
             self.checker_caveat(),
             self.rate_caveat(),
-            SuiteResult::load_caveat([self]),
         ];
-        caveats
-            .into_iter()
-            .flatten()
+        caveats.into_iter().flatten()
+    }
+
+    /// Returns all caveats about the result, in one line.
+    pub fn caveat(&self) -> Option<String> {
+        self.caveats()
+            .chain(SuiteResult::load_caveat([self]))
             .reduce(|joined, next| format!("{joined} {next}"))
     }
 }

@@ -25,14 +25,7 @@ fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.note(reason);
     }
-    for caveat in [
-        result.change_caveat(),
-        result.checker_caveat(),
-        result.rate_caveat(),
-    ]
-    .into_iter()
-    .flatten()
-    {
+    for caveat in result.caveats() {
         table.note(&caveat);
     }
     let Some(run) = result.witness().map(|index| &result.runs[index]) else {

@@ -226,11 +226,8 @@ fn outcome_label(result: &SuiteResult) -> &'static str {
 }
 
 fn add_notes(table: &mut Table, result: &SuiteResult) {
-    if result.suite.goal_use.is_enforced() {
-        result
-            .missed_goals()
-            .iter()
-            .for_each(|miss| table.note(miss));
+    for miss in result.missed_enforced_goals(&result.runs) {
+        table.note(&miss);
     }
     add_assessment_notes(table, result);
     for warning in result.first_warnings() {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use eddy_bench::terminal::{Colour, print, print_in};
 use eddy_bench::text::{counted, list};
+use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::challenge::crash_details;
@@ -30,21 +31,23 @@ pub struct SwarmScreen<'a> {
     pub result: &'a SuiteResult,
 }
 
-/// The coverage of one strategy's runs.
-#[derive(Default)]
+/// The coverage of one strategy's runs. The pairs are ranges, and the field names are the keys in the JSON output.
+#[derive(Default, Serialize)]
+#[serde(rename_all = "kebab-case")]
 struct Coverage {
-    run_count: usize,
-    preempted_count: usize,
-    node_range: [usize; 2],
-    clients_per_node_range: [usize; 2],
-    latency_range_ms: [usize; 2],
-    operation_count: usize,
+    strategy: &'static str,
+    runs: usize,
+    preempted: usize,
+    nodes: [usize; 2],
+    clients_per_node: [usize; 2],
+    latency_ms: [usize; 2],
+    operations: usize,
     faults: Vec<String>,
 }
 
 impl Coverage {
-    fn record_run(&mut self, plan: &RunPlan<'_>, run: &RunResult) {
-        let (settings, is_first) = (&plan.settings, self.run_count == 0);
+    fn record_run(&mut self, strategy: Strategy, plan: &RunPlan<'_>, run: &RunResult) {
+        let (settings, is_first) = (&plan.settings, self.runs == 0);
         let widen = |[low, high]: [usize; 2], value: usize| {
             [
                 if is_first { value } else { low.min(value) },
@@ -52,15 +55,13 @@ impl Coverage {
             ]
         };
         let node_count = settings.nodes.len();
-        self.run_count += 1;
-        self.preempted_count += usize::from(plan.test.config.preempt);
-        self.node_range = widen(self.node_range, node_count);
-        self.clients_per_node_range = widen(
-            self.clients_per_node_range,
-            settings.concurrency / node_count,
-        );
-        self.latency_range_ms = widen(self.latency_range_ms, settings.latency.as_millis() as usize);
-        self.operation_count += run.operations;
+        self.strategy = strategy.name();
+        self.runs += 1;
+        self.preempted += usize::from(plan.test.config.preempt);
+        self.nodes = widen(self.nodes, node_count);
+        self.clients_per_node = widen(self.clients_per_node, settings.concurrency / node_count);
+        self.latency_ms = widen(self.latency_ms, settings.latency.as_millis() as usize);
+        self.operations += run.operations;
         self.faults = plan.test.config.faults();
     }
 }
@@ -100,21 +101,6 @@ impl SwarmScreen<'_> {
     /// Returns the result as JSON.
     fn to_json(&self) -> Json {
         let assessment = self.result.assessment();
-        let strategies = self
-            .coverage()
-            .into_iter()
-            .map(|(strategy, strategy_coverage)| {
-                json!({
-                    "strategy": strategy.name(),
-                    "runs": strategy_coverage.run_count,
-                    "preempted": strategy_coverage.preempted_count,
-                    "nodes": strategy_coverage.node_range,
-                    "clients-per-node": strategy_coverage.clients_per_node_range,
-                    "latency-ms": strategy_coverage.latency_range_ms,
-                    "operations": strategy_coverage.operation_count,
-                    "faults": strategy_coverage.faults,
-                })
-            });
         let failure = self.failing_run().map(|run| {
             json!({
                 "seed": run.seed,
@@ -133,7 +119,7 @@ impl SwarmScreen<'_> {
             "bench": self.result.bench.name(),
             "virtual-s": self.result.virtual_time().as_secs_f64(),
             "wall-s": self.result.wall_time.as_secs_f64(),
-            "strategies": Vec::from_iter(strategies),
+            "strategies": Vec::from_iter(self.coverage().into_values()),
             "recovery": Recoveries(&self.result.runs).to_json(),
             "failure": failure,
         })
@@ -194,7 +180,10 @@ impl SwarmScreen<'_> {
             let seed = Seed(run.seed.unwrap_or_default());
             let (strategy, spec) = self.strategies.test_of(seed);
             if let Ok(plan) = RunPlan::new(&spec, seed) {
-                coverage.entry(strategy).or_default().record_run(&plan, run);
+                coverage
+                    .entry(strategy)
+                    .or_default()
+                    .record_run(strategy, &plan, run);
             }
         }
         coverage
@@ -218,15 +207,15 @@ impl SwarmScreen<'_> {
             "operations",
         ]);
         let mut faults: Vec<String> = Vec::new();
-        for (strategy, strategy_coverage) in self.coverage() {
+        for strategy_coverage in self.coverage().into_values() {
             table.push([
-                strategy.name().to_owned(),
-                strategy_coverage.run_count.to_string(),
-                strategy_coverage.preempted_count.to_string(),
-                range(strategy_coverage.node_range),
-                range(strategy_coverage.clients_per_node_range),
-                range(strategy_coverage.latency_range_ms),
-                strategy_coverage.operation_count.to_string(),
+                strategy_coverage.strategy.to_owned(),
+                strategy_coverage.runs.to_string(),
+                strategy_coverage.preempted.to_string(),
+                range(strategy_coverage.nodes),
+                range(strategy_coverage.clients_per_node),
+                range(strategy_coverage.latency_ms),
+                strategy_coverage.operations.to_string(),
             ]);
             faults.extend(strategy_coverage.faults);
         }
