@@ -10,6 +10,7 @@ use std::path::Path;
 use memchr::memmem;
 
 use super::names::{Confidence, Name};
+use super::search::Candidate;
 use crate::suite::is_executable;
 
 /// Extensions of files that are not programs. Some file systems mark every file as executable, so the permissions alone
@@ -72,15 +73,6 @@ pub(super) enum Kind {
     NotExecutable,
 }
 
-/// The result of inspecting a file's name and contents.
-#[derive(Clone, Debug)]
-pub(super) struct Inspection {
-    pub kind: Kind,
-    /// The challenges whose `REQUEST_WORDS` entry appears in the file. Empty if the file contains no protocol strings.
-    /// This heuristic is only reliable enough for suggestions.
-    pub mentioned_challenges: Vec<u8>,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Format {
     Binary,
@@ -89,38 +81,27 @@ enum Format {
     Script,
 }
 
-/// Inspects a file. Returns `None` if the file is not a program or cannot be read.
-pub(super) fn inspect(file: &Path, name: &Name) -> Option<Inspection> {
-    let format = detect_format(file, name)?;
-    if !is_executable(file) {
-        return Some(Inspection {
-            kind: Kind::NotExecutable,
-            mentioned_challenges: Vec::new(),
-        });
-    }
-    let contents = Contents {
-        bytes: fs::read(file).ok()?,
-        format,
-    };
-    let kind = if contents.is_tool(name) {
-        Kind::Tool
-    } else if contents.has_node_name(name) || contents.uses_library(name) {
-        Kind::Node
+/// Returns the candidate for a file, or `None` if the file is not a program or cannot be read. The program's purpose is
+/// inferred from the relative path `naming_path`.
+pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
+    let name = Name::from_path(naming_path);
+    let format = detect_format(file, &name)?;
+    let (kind, mentioned_challenges) = if is_executable(file) {
+        let bytes = fs::read(file).ok()?;
+        let contents = Contents { bytes, format };
+        (contents.kind(&name), contents.mentioned_challenges())
     } else {
-        Kind::Unconfirmed
+        (Kind::NotExecutable, Vec::new())
     };
-    let mentioned_challenges = if contents.contains_any(&PROTOCOL_STRINGS) {
-        (1..)
-            .zip(REQUEST_WORDS)
-            .filter(|(_, word)| contents.contains_any(&[word]))
-            .map(|(number, _)| number)
-            .collect()
-    } else {
-        Vec::new()
-    };
-    Some(Inspection {
+    Some(Candidate {
+        path: file.to_owned(),
+        display_path,
+        purpose: name.purpose(),
+        name,
         kind,
         mentioned_challenges,
+        is_external: false,
+        modified_at: file.metadata().and_then(|file| file.modified()).ok()?,
     })
 }
 
@@ -170,6 +151,27 @@ struct Contents {
 }
 
 impl Contents {
+    fn kind(&self, name: &Name) -> Kind {
+        if self.is_tool(name) {
+            Kind::Tool
+        } else if self.has_node_name(name) || self.uses_library(name) {
+            Kind::Node
+        } else {
+            Kind::Unconfirmed
+        }
+    }
+
+    fn mentioned_challenges(&self) -> Vec<u8> {
+        if !self.contains_any(&PROTOCOL_STRINGS) {
+            return Vec::new();
+        }
+        (1..)
+            .zip(REQUEST_WORDS)
+            .filter(|(_, word)| self.contains_any(&[word]))
+            .map(|(number, _)| number)
+            .collect()
+    }
+
     fn contains_any(&self, texts: &[&str]) -> bool {
         texts
             .iter()

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use walkdir::{DirEntry, WalkDir};
 
-use super::inspect::{Inspection, Kind, inspect};
+use super::inspect::{Kind, inspect};
 use super::names::{Confidence, Name, Purpose};
 
 /// The maximum search depth, in path components. Gradle's `3a/app/build/install/app/bin/app` is the deepest known
@@ -36,33 +36,12 @@ pub(super) struct Candidate {
     pub name: Name,
     pub purpose: Purpose,
     pub kind: Kind,
-    /// See [`Inspection::mentioned_challenges`].
+    /// The challenges whose requests the file mentions. Empty if the file contains no protocol strings. This heuristic
+    /// is only reliable enough for suggestions.
     pub mentioned_challenges: Vec<u8>,
     /// Whether the file is in Go's `bin` directory and may have been built from another repository.
     pub is_external: bool,
     pub modified_at: SystemTime,
-}
-
-impl Candidate {
-    /// Returns the candidate for a file, or `None` if the file is not a program. The program's purpose is inferred from
-    /// the relative path `naming_path`.
-    fn from_file(path: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
-        let name = Name::from_path(naming_path);
-        let Inspection {
-            kind,
-            mentioned_challenges,
-        } = inspect(path, &name)?;
-        Some(Candidate {
-            path: path.to_owned(),
-            display_path,
-            purpose: name.purpose(),
-            name,
-            kind,
-            mentioned_challenges,
-            is_external: false,
-            modified_at: path.metadata().and_then(|file| file.modified()).ok()?,
-        })
-    }
 }
 
 /// Returns the candidates under `root`, sorted by path, followed by the candidates in `go_bin`. `go_bin` is the
@@ -71,7 +50,7 @@ pub(super) fn find_candidates(root: &Path, go_bin: Option<&Path>) -> Vec<Candida
     let files = list_files(root, DEPTH_MAX);
     let mut candidates: Vec<Candidate> = files
         .iter()
-        .filter_map(|file| Candidate::from_file(&root.join(file), file.display().to_string(), file))
+        .filter_map(|file| inspect(&root.join(file), file.display().to_string(), file))
         .collect();
     let is_under_root = |directory: &Path| {
         let (directory, root) = (directory.canonicalize().ok(), root.canonicalize().ok());
@@ -142,10 +121,10 @@ fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) 
             .display()
             .to_string();
         match sources.get(&file).map(Vec::as_slice) {
-            Some([directory]) => Candidate::from_file(&path, display_path, &directory.join(&file)),
-            Some(_) => Candidate::from_file(&path, display_path, &file),
+            Some([directory]) => inspect(&path, display_path, &directory.join(&file)),
+            Some(_) => inspect(&path, display_path, &file),
             None if Name::from_path(&file).confidence() == Confidence::Weak => None,
-            None => Candidate::from_file(&path, display_path, &file)
+            None => inspect(&path, display_path, &file)
                 .filter(|candidate| candidate.kind == Kind::Node)
                 .map(|candidate| Candidate {
                     kind: Kind::Unconfirmed,
