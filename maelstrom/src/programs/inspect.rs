@@ -7,11 +7,11 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
 
+use eddy_bench::host::is_executable;
 use memchr::memmem;
 
 use super::names::{Confidence, Name};
 use super::search::Candidate;
-use crate::suite::is_executable;
 
 /// Extensions of files that are not programs. Some file systems mark every file as executable, so the permissions alone
 /// are not enough.

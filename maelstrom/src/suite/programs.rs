@@ -58,8 +58,3 @@ pub fn directory_of_eddy() -> Result<PathBuf> {
     path.pop();
     Ok(path)
 }
-
-/// Returns whether a path is a file that this user may execute.
-pub fn is_executable(path: &Path) -> bool {
-    path.is_file() && rustix::fs::access(path, rustix::fs::Access::EXEC_OK).is_ok()
-}

@@ -4,9 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, bail};
+use eddy_bench::host::is_executable;
 use eddy_bench::text::list;
-
-use crate::suite::is_executable;
 
 /// The path where `maelstrom/install-upstream` installs Maelstrom, relative to the project root.
 const INSTALL_PATH: &str = "maelstrom/upstream/maelstrom/maelstrom";

@@ -23,14 +23,7 @@ pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> b
         .rsplit(['_', '-'])
         .next()
         .unwrap_or_default();
-    let body = table.body(row);
-    let has_in_reply_to = || {
-        let body: Json = body.parse().unwrap_or_default();
-        let id = &body["in_reply_to"];
-        // Go writes 0 or null for a field that is not set.
-        !id.is_null() && *id != 0
-    };
-    ["ok", "ack"].contains(&last_word) || (body.contains("\"in_reply_to\"") && has_in_reply_to())
+    ["ok", "ack"].contains(&last_word) || crate::net::is_reply(table.body(row))
 }
 
 impl ValueFields<'_> {

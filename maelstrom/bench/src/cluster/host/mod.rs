@@ -24,7 +24,9 @@ pub use file_name::file_names;
 #[cfg(unix)]
 pub(crate) use output::cause_in_log;
 #[cfg(unix)]
-pub use process::{Command, Interrupts, ProcessHost, Waker, on_path, raise_file_limit};
+pub use process::{
+    Command, Interrupts, ProcessHost, Waker, is_executable, on_path, raise_file_limit,
+};
 #[cfg(unix)]
 pub use scratch::scratch_directory;
 pub use simulated::{NodeFactory, SimulatedHost};

@@ -142,9 +142,12 @@ pub(in crate::cluster::host) fn node_command(
 pub fn on_path(name: &Path) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let mut files = std::env::split_paths(&path).map(|directory| directory.join(name));
-    files.find(|file| {
-        file.is_file() && rustix::fs::access(file, rustix::fs::Access::EXEC_OK).is_ok()
-    })
+    files.find(|file| is_executable(file))
+}
+
+/// Returns whether a path is a file that this user may execute.
+pub fn is_executable(path: &Path) -> bool {
+    path.is_file() && rustix::fs::access(path, rustix::fs::Access::EXEC_OK).is_ok()
 }
 
 /// Returns the interpreter in a script's `#!` line, without its arguments.

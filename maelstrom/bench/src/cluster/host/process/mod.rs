@@ -30,7 +30,7 @@ use child::{Chunk, Pipe, Process};
 use guard::Reaper;
 use waker::WakeReceiver;
 
-pub use command::{Command, on_path};
+pub use command::{Command, is_executable, on_path};
 pub(super) use command::{SHELL_HINT, node_command};
 pub(super) use executable::go_arch;
 pub use signals::Interrupts;
