@@ -34,7 +34,7 @@ pub use map::Map;
 pub use read::{MAX_DEPTH, ParseError, parse, parse_all};
 pub(crate) use read::{Notation, Reader, TextPosition};
 pub(crate) use words::{look_up, normalize_name};
-pub use write::InOrder;
+pub use write::{InOrder, Layout};
 
 /// An EDN value. Values have a total order, so any value can be a map key. Clones share their
 /// strings, sequences and maps. A list equals a vector with the same elements.

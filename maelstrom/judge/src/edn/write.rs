@@ -1,15 +1,30 @@
 //! The EDN writer. `{}` prints a value on one line, and `{:#}` pretty-prints it.
 
+use std::borrow::Borrow;
 use std::fmt::{self, Display, Formatter, Write};
 
-use super::{Float, Value};
+use super::{Float, Map, Value};
 
-/// The maximum line width in columns. A collection is wrapped only if it does not fit into the rest of its line.
-const LINE_WIDTH: usize = 80;
+/// Returns the entries of a map in the order in which they are written.
+type KeyOrder = fn(&Map) -> Vec<(&Value, &Value)>;
+
+/// The line width and the key order of the writer.
+#[doc(hidden)]
+pub struct Layout {
+    /// The maximum line width in columns. A collection is wrapped only if it does not fit into the rest of its line.
+    pub width: usize,
+    /// The order of map entries, or `None` to sort them by key.
+    pub key_order: Option<KeyOrder>,
+}
+
+const DEFAULT_LAYOUT: &Layout = &Layout {
+    width: 80,
+    key_order: None,
+};
 
 impl Display for Value {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write_value(self, f.alternate().then_some(0), f)
+        write_value(self, f.alternate().then_some(0), DEFAULT_LAYOUT, f)
     }
 }
 
@@ -17,32 +32,41 @@ impl Display for Value {
 /// `{:#}` prints each entry on its own line.
 pub struct InOrder<'a>(pub Vec<(&'a str, Value)>);
 
+impl InOrder<'_> {
+    /// Writes the map like [`Display`], but with the given layout.
+    #[doc(hidden)]
+    pub fn write(&self, layout: &Layout, f: &mut Formatter<'_>) -> fmt::Result {
+        let entries = self
+            .0
+            .iter()
+            .map(|(key, value)| (Value::keyword(key), value));
+        write_entries(entries, f.alternate().then_some(0), layout, f)
+    }
+}
+
 impl Display for InOrder<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_char('{')?;
-        let column = f.alternate().then_some(1);
-        for (i, (key, value)) in self.0.iter().enumerate() {
-            if i > 0 {
-                f.write_char(',')?;
-                write_separator(column, f)?;
-            }
-            write!(f, ":{key} ")?;
-            write_value(
-                value,
-                column.map(|start| start + key.chars().count() + 2),
-                f,
-            )?;
-        }
-        f.write_char('}')
+        self.write(DEFAULT_LAYOUT, f)
     }
 }
 
 /// Writes a value. If `column` is `None`, the value is written on one line. Otherwise, `column` is the starting column,
 /// and the value is wrapped if it does not fit.
-fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
+fn write_value(
+    value: &Value,
+    column: Option<usize>,
+    layout: &Layout,
+    out: &mut dyn Write,
+) -> fmt::Result {
     let column = column.filter(|column| {
-        let remaining = LINE_WIDTH.saturating_sub(*column);
-        write_value(value, None, &mut LengthLimiter { remaining }).is_err()
+        let remaining = layout.width.saturating_sub(*column);
+        write_value(
+            value,
+            None,
+            DEFAULT_LAYOUT,
+            &mut LengthLimiter { remaining },
+        )
+        .is_err()
     });
     match value {
         Value::Nil => out.write_str("nil"),
@@ -66,27 +90,43 @@ fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt
             if inner.as_map().is_none() {
                 out.write_char(' ')?;
             }
-            write_value(inner, column.map(|start| start + tag.len() + 1), out)
+            write_value(
+                inner,
+                column.map(|start| start + tag.len() + 1),
+                layout,
+                out,
+            )
         }
-        Value::Map(entries) => {
-            out.write_char('{')?;
-            let column = column.map(|start| start + 1);
-            for (i, (key, value)) in entries.iter().enumerate() {
-                if i > 0 {
-                    out.write_char(',')?;
-                    write_separator(column, out)?;
-                }
-                write_value(key, None, out)?;
-                out.write_char(' ')?;
-                let column = column.map(|start| start + key.to_string().chars().count() + 1);
-                write_value(value, column, out)?;
-            }
-            out.write_char('}')
-        }
-        Value::List(items) => write_items("(", items.iter(), ')', column, out),
-        Value::Vector(items) => write_items("[", items.iter(), ']', column, out),
-        Value::Set(items) => write_items("#{", items.iter(), '}', column, out),
+        Value::Map(map) => match layout.key_order {
+            Some(order) => write_entries(order(map).into_iter(), column, layout, out),
+            None => write_entries(map.iter(), column, layout, out),
+        },
+        Value::List(items) => write_items("(", items.iter(), ')', column, layout, out),
+        Value::Vector(items) => write_items("[", items.iter(), ']', column, layout, out),
+        Value::Set(items) => write_items("#{", items.iter(), '}', column, layout, out),
     }
+}
+
+fn write_entries<'a>(
+    entries: impl Iterator<Item = (impl Borrow<Value>, &'a Value)>,
+    column: Option<usize>,
+    layout: &Layout,
+    out: &mut dyn Write,
+) -> fmt::Result {
+    out.write_char('{')?;
+    let column = column.map(|start| start + 1);
+    for (i, (key, value)) in entries.enumerate() {
+        if i > 0 {
+            out.write_char(',')?;
+            write_separator(column, out)?;
+        }
+        let key: &Value = key.borrow();
+        write_value(key, None, DEFAULT_LAYOUT, out)?;
+        out.write_char(' ')?;
+        let column = column.map(|start| start + key.to_string().chars().count() + 1);
+        write_value(value, column, layout, out)?;
+    }
+    out.write_char('}')
 }
 
 fn write_items<'a>(
@@ -94,6 +134,7 @@ fn write_items<'a>(
     items: impl Iterator<Item = &'a Value>,
     close: char,
     column: Option<usize>,
+    layout: &Layout,
     out: &mut dyn Write,
 ) -> fmt::Result {
     out.write_str(open)?;
@@ -102,7 +143,7 @@ fn write_items<'a>(
         if i > 0 {
             write_separator(column, out)?;
         }
-        write_value(item, column, out)?;
+        write_value(item, column, layout, out)?;
     }
     out.write_char(close)
 }

@@ -406,7 +406,7 @@ impl fmt::Display for Results {
     /// breaks.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if f.alternate() {
-            layout::write_results(&self.entries(), f)
+            InOrder(self.entries()).write(&layout::MAELSTROM_LAYOUT, f)
         } else {
             InOrder(self.entries()).fmt(f)
         }

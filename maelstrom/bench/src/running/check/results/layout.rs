@@ -4,12 +4,14 @@
 //! keeps its keys sorted, so this module restores the order by matching each map's keys against the known orders.
 
 use std::cmp::Reverse;
-use std::fmt::{self, Formatter, Write};
 
-use crate::edn::{Map, Value};
+use crate::edn::{Layout, Map, Value};
 
-/// A collection stays on one line if it ends at or before this column.
-const MAX_WIDTH: usize = 70;
+/// The layout of Maelstrom's pretty printer.
+pub(super) const MAELSTROM_LAYOUT: Layout = Layout {
+    width: 70,
+    key_order: Some(sorted_entries),
+};
 
 /// The key order of each kind of map in Maelstrom's results.
 const KEY_ORDERS: &[&str] = &[
@@ -55,86 +57,6 @@ const KEY_ORDERS: &[&str] = &[
     "key scc sources",
 ];
 
-/// Writes the results map, starting each entry on a new line.
-pub(super) fn write_results(entries: &[(&str, Value)], out: &mut Formatter<'_>) -> fmt::Result {
-    out.write_char('{')?;
-    for (index, (key, value)) in entries.iter().enumerate() {
-        if index > 0 {
-            out.write_str(",\n ")?;
-        }
-        write!(out, ":{key} ")?;
-        write_value(value, Some(key.chars().count() + 3), out)?;
-    }
-    out.write_char('}')
-}
-
-/// Writes a value that starts at `column`, breaking it across lines if it does not fit. If `column` is `None`, the
-/// value is always written on one line.
-fn write_value(value: &Value, column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
-    let column = column.filter(|&column| !fits(value, column));
-    let indent_by = |width: usize| column.map(|column| column + width);
-    match value {
-        Value::Map(map) => {
-            out.write_char('{')?;
-            for (index, (key, value)) in sorted_entries(map).into_iter().enumerate() {
-                if index > 0 {
-                    out.write_char(',')?;
-                    write_separator(indent_by(1), out)?;
-                }
-                let key = key.to_string();
-                write!(out, "{key} ")?;
-                write_value(value, indent_by(key.chars().count() + 2), out)?;
-            }
-            out.write_char('}')
-        }
-        Value::Tagged(tagged) if tagged.1.as_map().is_some() => {
-            write!(out, "#{}", tagged.0)?;
-            write_value(&tagged.1, indent_by(tagged.0.len() + 1), out)
-        }
-        Value::List(items) => write_items(["(", ")"], items.iter(), indent_by(1), out),
-        Value::Vector(items) => write_items(["[", "]"], items.iter(), indent_by(1), out),
-        Value::Set(items) => write_items(["#{", "}"], items.iter(), indent_by(2), out),
-        _ => write!(out, "{value}"),
-    }
-}
-
-fn write_items<'a>(
-    [open, close]: [&str; 2],
-    items: impl Iterator<Item = &'a Value>,
-    column: Option<usize>,
-    out: &mut dyn Write,
-) -> fmt::Result {
-    out.write_str(open)?;
-    for (index, item) in items.enumerate() {
-        if index > 0 {
-            write_separator(column, out)?;
-        }
-        write_value(item, column, out)?;
-    }
-    out.write_str(close)
-}
-
-fn write_separator(column: Option<usize>, out: &mut dyn Write) -> fmt::Result {
-    match column {
-        None => out.write_char(' '),
-        Some(column) => write!(out, "\n{:column$}", ""),
-    }
-}
-
-/// Returns whether a value that starts at `column` fits on the line. Formatting stops as soon as the line is full.
-fn fits(value: &Value, column: usize) -> bool {
-    struct RemainingWidth(usize);
-
-    impl Write for RemainingWidth {
-        fn write_str(&mut self, text: &str) -> fmt::Result {
-            self.0 = self.0.checked_sub(text.len()).ok_or(fmt::Error)?;
-            Ok(())
-        }
-    }
-
-    write!(RemainingWidth(MAX_WIDTH.saturating_sub(column)), "{value}").is_ok()
-}
-
 /// Sorts a map's entries using the list in `KEY_ORDERS` that shares the most keys with the map. Keys that are not in
 /// that list come last. Numeric keys, such as quantiles, are in ascending order.
 fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
@@ -157,10 +79,11 @@ fn sorted_entries(map: &Map) -> Vec<(&Value, &Value)> {
 
 #[cfg(test)]
 mod tests {
+    use std::fmt::{self, Formatter};
     use std::path::Path;
 
     use super::*;
-    use crate::edn;
+    use crate::edn::{self, InOrder};
 
     /// A parsed results map. Parsing sorts the keys, so the original order is lost.
     struct ParsedResults(Value);
@@ -169,7 +92,7 @@ mod tests {
         fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
             let keys = "perf timeline exceptions stats availability net workload valid?";
             let entry = |key| (key, self.0.get(key).expect(key).clone());
-            write_results(&keys.split(' ').map(entry).collect::<Vec<_>>(), f)
+            InOrder(keys.split(' ').map(entry).collect()).write(&MAELSTROM_LAYOUT, f)
         }
     }
 
@@ -192,7 +115,7 @@ mod tests {
             "unique-ids-dup-three",
         ] {
             let text = std::fs::read_to_string(golden.join(run).join("results.edn")).unwrap();
-            let output = ParsedResults(edn::parse(&text).unwrap()).to_string();
+            let output = format!("{:#}", ParsedResults(edn::parse(&text).unwrap()));
             assert_eq!(output, text.trim_end(), "{run}");
         }
     }
