@@ -128,10 +128,11 @@ pub(crate) struct Quota {
 
 impl Quota {
     /// The quota of `messages.jsonl`.
-    pub const MESSAGES: Quota = Quota::new(RECORDED_MESSAGES.get(), RECORDED_MESSAGE_BYTES.get());
+    pub(crate) const MESSAGES: Quota =
+        Quota::new(RECORDED_MESSAGES.get(), RECORDED_MESSAGE_BYTES.get());
 
     /// The quota of `states.jsonl`.
-    pub const STATES: Quota = Quota::new(RECORDED_STATES.get(), RECORDED_STATE_BYTES.get());
+    pub(crate) const STATES: Quota = Quota::new(RECORDED_STATES.get(), RECORDED_STATE_BYTES.get());
 
     /// The quota of `logs.jsonl`.
     pub const LOG: Quota = Quota::new(RECORDED_LOG_LINES.get(), RECORDED_LOG_BYTES.get());
@@ -140,7 +141,7 @@ impl Quota {
         Quota { entries, bytes }
     }
 
-    pub fn is_used_up(self) -> bool {
+    pub(crate) fn is_used_up(self) -> bool {
         self.entries == 0 || self.bytes == 0
     }
 

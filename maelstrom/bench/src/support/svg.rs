@@ -63,7 +63,7 @@ impl Svg {
     }
 
     /// Adds a circle.
-    pub fn circle(&mut self, class: &str, center: (f64, f64), radius: f64) {
+    pub(crate) fn circle(&mut self, class: &str, center: (f64, f64), radius: f64) {
         self.element("circle")
             .with("class", class)
             .with("cx", px(center.0))

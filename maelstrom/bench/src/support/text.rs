@@ -30,7 +30,7 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
 /// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's libraries log every
 /// message, and those lines would crowd the node's own output out of a log excerpt. Returns `false` for an error line
 /// that quotes a message.
-pub fn repeats_message(line: &str) -> bool {
+pub(crate) fn repeats_message(line: &str) -> bool {
     const VERBS: [&str; 7] = [
         "received",
         "receiving",
@@ -93,7 +93,7 @@ pub fn rounded(number: f64, decimals: usize) -> String {
 }
 
 /// Returns the last character boundary at or before the byte offset `max`.
-pub fn floor_char_boundary(text: &str, max: usize) -> usize {
+pub(crate) fn floor_char_boundary(text: &str, max: usize) -> usize {
     let is_boundary = |&offset: &usize| text.is_char_boundary(offset);
     (0..=max.min(text.len()))
         .rev()

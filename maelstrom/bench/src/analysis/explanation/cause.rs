@@ -275,7 +275,7 @@ impl Cause {
     }
 
     /// Returns whether only a replay can confirm this cause.
-    pub fn needs_replay(&self) -> bool {
+    pub(crate) fn needs_replay(&self) -> bool {
         matches!(
             self,
             Cause::RequiresDrop { .. } | Cause::RequiresFault { .. }

@@ -66,7 +66,7 @@ impl<'a> Spread<'a> {
 
     /// Returns the rows of the messages that brought the value to `endpoint`, starting at the node that received it
     /// from a client. Returns `None` if the value did not reach `endpoint`.
-    pub fn way_to(&self, endpoint: usize) -> Option<Vec<usize>> {
+    pub(crate) fn way_to(&self, endpoint: usize) -> Option<Vec<usize>> {
         let mut path = Vec::new();
         let mut current = endpoint;
         while let Some(row) = self.received.get(&current)?.row {
@@ -78,7 +78,7 @@ impl<'a> Spread<'a> {
     }
 
     /// Returns the rows of the messages to `endpoint` that carried the value but did not arrive.
-    pub fn missing_to(&self, endpoint: usize) -> Vec<usize> {
+    pub(crate) fn missing_to(&self, endpoint: usize) -> Vec<usize> {
         let rows = self.missing.iter().copied();
         rows.filter(|&row| self.table.rows[row].dest == endpoint)
             .collect()

@@ -207,7 +207,7 @@ impl Display for OperationSummary<'_> {
 }
 
 /// Returns the names of the message fates (delivered, dropped and so on). Column `f` holds indices into this list.
-pub fn fate_names() -> Vec<&'static str> {
+pub(crate) fn fate_names() -> Vec<&'static str> {
     let recorded_fates = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
     ["unknown"]
         .into_iter()

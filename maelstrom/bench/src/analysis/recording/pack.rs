@@ -19,12 +19,12 @@ fn compress_and_encode(
 }
 
 /// Serializes data as JSON, then compresses and encodes it.
-pub fn pack_json(data: &impl Serialize) -> String {
+pub(crate) fn pack_json(data: &impl Serialize) -> String {
     compress_and_encode(|out| Ok(serde_json::to_writer(out, data)?))
 }
 
 /// Joins lines with newlines, then compresses and encodes them.
-pub fn pack_lines(lines: &[Cow<'_, str>]) -> String {
+pub(crate) fn pack_lines(lines: &[Cow<'_, str>]) -> String {
     compress_and_encode(|out| {
         for (i, line) in lines.iter().enumerate() {
             out.write_all(if i > 0 { b"\n" } else { b"" })?;

@@ -68,7 +68,7 @@ impl FaultInterval {
     }
 
     /// Returns whether the fault affected the node, one of its links, or the whole network.
-    pub fn hits(&self, node: &str) -> bool {
+    pub(crate) fn hits(&self, node: &str) -> bool {
         let affects_whole_network = self.nodes.is_empty() && self.blocked.is_empty();
         let contains_node = |senders: &BTreeSet<String>| senders.contains(node);
         affects_whole_network
@@ -77,7 +77,7 @@ impl FaultInterval {
     }
 
     /// Returns whether the fault blocked messages between the two nodes in either direction.
-    pub fn separates(&self, a: &str, b: &str) -> bool {
+    pub(crate) fn separates(&self, a: &str, b: &str) -> bool {
         let is_blocked = |(to, from)| {
             self.blocked
                 .get(to)

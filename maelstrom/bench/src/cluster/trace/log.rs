@@ -39,7 +39,7 @@ impl LogLine {
     }
 
     /// Appends this line in the file's format, without the line break.
-    pub fn write_line(&self, line: &mut String) {
+    pub(crate) fn write_line(&self, line: &mut String) {
         *line += &json!([self.at_us, self.next_message, self.node, self.text]).to_string();
     }
 }

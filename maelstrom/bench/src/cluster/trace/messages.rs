@@ -284,7 +284,7 @@ impl MessageTable {
     }
 
     /// Returns whether a message went from one server to another.
-    pub fn is_between_servers(&self, row: &MessageRow) -> bool {
+    pub(crate) fn is_between_servers(&self, row: &MessageRow) -> bool {
         let mut roles = self.ends(row).into_iter().map(role);
         row.src != row.dest && roles.all(|role| role != EndpointRole::Client)
     }

@@ -61,7 +61,7 @@ pub enum StateUpdate {
 
 impl StateUpdate {
     /// Parses a stderr line of the form `state {…}` or `state += {…}`. Returns `None` for any other line.
-    pub fn in_log_line(line: &str) -> Option<StateUpdate> {
+    pub(crate) fn in_log_line(line: &str) -> Option<StateUpdate> {
         let rest = line.strip_prefix("state ")?;
         match rest.trim_start().strip_prefix(CHANGE_MARKER) {
             Some(change) => Some(StateUpdate::Change(json_object(change)?.to_owned())),
@@ -126,7 +126,7 @@ impl StateReport {
     }
 
     /// Appends this report to `line` in the file's format, without a line break.
-    pub fn write_line(&self, line: &mut String) {
+    pub(crate) fn write_line(&self, line: &mut String) {
         let (at_us, node) = (self.at_us, Json::from(self.node.as_str()));
         *line += &match &self.update {
             StateUpdate::Whole(state) => format!("[{at_us},{node},{state}]"),

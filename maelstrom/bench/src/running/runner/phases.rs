@@ -10,7 +10,7 @@ use crate::generator::{Generator, Next, Pinned, Turn};
 use crate::workload::FinalPhase;
 
 /// The time that the cluster has to recover between the end of all faults and the final operations.
-pub const RECOVERY_PERIOD: Duration = Duration::from_secs(10);
+pub(crate) const RECOVERY_PERIOD: Duration = Duration::from_secs(10);
 
 /// The result of polling the generator.
 enum PollResult {

@@ -20,7 +20,7 @@ mod unix {
     }
 
     /// Returns whether another process has locked a file.
-    pub fn is_locked(file: &File) -> bool {
+    pub(crate) fn is_locked(file: &File) -> bool {
         flock(file, FlockOperation::NonBlockingLockShared).is_err()
     }
 
@@ -39,7 +39,7 @@ mod stubs {
 
     pub fn lock(_: &File) {}
 
-    pub fn is_locked(_: &File) -> bool {
+    pub(crate) fn is_locked(_: &File) -> bool {
         false
     }
 
