@@ -1,8 +1,8 @@
 //! Mutants for the broadcast workload. Each has one flaw, and the checker must reject it.
 //!
 //! One mutant is the first solution from the broadcast lesson, which sends each value only once. The other mutants are
-//! based on a correct protocol: nodes send values over a star topology, and resend each value every second until the
-//! neighbor acknowledges it. Each flaw breaks one part of that protocol.
+//! based on a correct protocol: nodes form a star with the first node as its hub, and resend each value every second
+//! until the neighbor acknowledges it. Each flaw breaks one part of that protocol.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -237,7 +237,7 @@ fn correct_version_is_accepted() {
     SUITE.assert_correct_version_accepted();
 }
 
-/// In-memory broadcast loses a value if the only node that holds it is killed.
+/// A node keeps its values only in memory, so the cluster loses a value if the only node that holds it is killed.
 #[test]
 fn kill_loses_unreplicated_values() {
     let is_detected = (0..10).any(|seed| {

@@ -1,5 +1,5 @@
-//! Runs each mutant with many seeds, counts the runs that the checker rejects, and records why each remaining run was
-//! not rejected. `make mutants` prints one row per mutant.
+//! Runs each mutant (a deliberately broken node) with many seeds, counts the runs that the checker rejects, and records
+//! why each remaining run was not rejected. `make mutants` prints one row per mutant.
 //!
 //! A flaw does not cause an anomaly in every run. For example, a node that loses data on restart may never be killed. A
 //! run may therefore be accepted, but only if its clients saw nothing wrong. Where possible, [`cross_check`] confirms

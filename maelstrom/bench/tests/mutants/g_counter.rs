@@ -33,7 +33,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "count from zero after a restart",
             profile: FaultProfile::Kills,
             anomaly: "impossible sum",
-            run: |profile, seed| run_lesson_step(Strategy::OwnKey, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::OwnKey, profile, seed),
         },
         Mutant {
             flaw: "acknowledge an add before they store it",
@@ -45,7 +45,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "increment the sum without compare-and-set",
             profile: FaultProfile::HighLatency,
             anomaly: "impossible sum",
-            run: |profile, seed| run_lesson_step(Strategy::OneKey, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::OneKey, profile, seed),
         },
         Mutant {
             flaw: "retry an add that may have succeeded",
@@ -57,7 +57,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "assume that reads of seq-kv are current",
             profile: FaultProfile::NoFaults,
             anomaly: "impossible sum",
-            run: |profile, seed| run_lesson_step(Strategy::CompareAndSet, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::CompareAndSet, profile, seed),
         },
     ],
 );
@@ -73,7 +73,7 @@ fn run<M: Step + Default>(profile: FaultProfile, seed: Seed) -> Run {
 }
 
 /// Runs one of the deliberately incorrect solutions from the g-counter lesson.
-fn run_lesson_step(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
+fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| {

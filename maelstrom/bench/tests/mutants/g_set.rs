@@ -17,11 +17,11 @@ use crate::world::FaultProfile;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A node sends each element once, when a client adds it.
+    /// A node sends an element only when a client adds it, and never gossips in the background.
     SendsOnce,
     /// A node keeps the larger of two sets instead of their union.
     KeepsLargerSet,
-    /// A node never resends an element, even if the message was lost.
+    /// A node's background gossip includes each element only once, even if the message was lost.
     NeverResends,
     /// A node acknowledges an element to the client before sending the element to its peers, and may be killed in
     /// between.

@@ -1,5 +1,5 @@
-//! Snapshot tests of Eddy's diagnosis of each mutant. The files in `headlines/` list each flaw, followed by the
-//! headline (the one-line summary) of its diagnosis.
+//! Snapshot tests of Eddy's diagnosis of each mutant (a node with one deliberate flaw). The files in `headlines/` list
+//! each flaw, followed by the headline (the one-line summary) of its diagnosis.
 //!
 //! After a change to the explanations, run these tests with `UPDATE_EXPECT=1` and check every changed headline against
 //! the flaw above it. A headline may omit the cause, but it must not state a wrong cause.

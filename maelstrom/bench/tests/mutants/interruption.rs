@@ -12,7 +12,8 @@ use crate::table::ALL_SUITES;
 /// The number of points at which each history is truncated.
 const PREFIX_COUNT: usize = 6;
 
-/// The number of fault profiles under which the correct nodes of each workload run.
+/// The number of fault profiles (combinations of latency and faults) under which the correct nodes of each workload
+/// run.
 const PROFILE_COUNT: usize = 2;
 
 /// Truncates a run's history at evenly spaced points, and asserts that the verdict for every prefix is unknown.

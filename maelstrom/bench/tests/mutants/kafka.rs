@@ -26,7 +26,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "append to a log without compare-and-set",
             profile: FaultProfile::HighLatency,
             anomaly: "inconsistent-offsets",
-            run: |profile, seed| run_lesson_step(Strategy::ReadWrite, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::ReadWrite, profile, seed),
         },
         Mutant {
             flaw: "lose one message in a hundred",
@@ -44,7 +44,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "lose their logs when they are killed",
             profile: FaultProfile::Kills,
             anomaly: "inconsistent-offsets",
-            run: |profile, seed| run_lesson_step(Strategy::Leader, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::Leader, profile, seed),
         },
         Mutant {
             flaw: "retry a send that may have succeeded",
@@ -186,7 +186,7 @@ fn run_at_high_rate<M: LogStore>(profile: FaultProfile, seed: Seed) -> Run {
 }
 
 /// Runs one of the deliberately incorrect solutions from the kafka lesson.
-fn run_lesson_step(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
+fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(2, move |cx: &Context| strategy.node(cx)),

@@ -1,8 +1,8 @@
 //! A leader election protocol, and mutants of it that make typical mistakes.
 //!
 //! Each mutant adds one flaw to the same small protocol. About every 400 ms, a node that has no leader requests votes
-//! from all nodes, and a leader requests votes again to renew its lease. A vote binds the voter for 2 s, but the leader
-//! relies on it for only 1 s. The term is stored on disk.
+//! from all nodes, and a leader requests votes again to renew its lease. After voting, a node refuses other candidates
+//! for 2 s, but the leader's lease lasts only 1 s. The term is stored on disk.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
@@ -22,7 +22,7 @@ use crate::world::FaultProfile;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A voter votes for every candidate.
+    /// A voter votes for every candidate in a term, instead of only one.
     VotesTwice,
     /// Instead of the term, a node reports how many leaders it has seen since it started.
     TermResetsOnRestart,

@@ -71,7 +71,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
     ],
 );
 
-/// The interval at which the stale copy is refreshed.
+/// The interval at which a node refreshes its copy of the shop. Some mutants serve stale reads from this copy.
 const COPY_REFRESH_INTERVAL: Duration = ms(400);
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -157,7 +157,7 @@ struct ShopNode {
     copy: RefCell<Shop>,
     /// Statistics that cover only the orders that this node forwarded.
     local_statistics: RefCell<Statistics>,
-    injection_checks: Cell<u64>,
+    should_inject_calls: Cell<u64>,
 }
 
 impl ShopNode {
@@ -168,11 +168,12 @@ impl ShopNode {
         }
     }
 
-    /// Returns whether to inject `flaw` now. This is the case if the node has the flaw and the number of calls so far
-    /// is a multiple of `one_in`.
+    /// Returns whether to inject `flaw` now. This is the case if the node has the flaw and the number of calls to this
+    /// method so far is a multiple of `one_in`.
     fn should_inject(&self, flaw: Flaw, one_in: u64) -> bool {
-        self.injection_checks.set(self.injection_checks.get() + 1);
-        self.flaw == flaw && self.injection_checks.get().is_multiple_of(one_in)
+        self.should_inject_calls
+            .set(self.should_inject_calls.get() + 1);
+        self.flaw == flaw && self.should_inject_calls.get().is_multiple_of(one_in)
     }
 
     /// Returns the stale copy of the shop if the node has `stale_read_flaw`, and otherwise the current shop.

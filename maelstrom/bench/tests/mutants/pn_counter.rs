@@ -18,13 +18,15 @@ use crate::world::FaultProfile;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {
     None,
-    /// A node keeps the greater of two totals, as if totals could only grow.
+    /// A node keeps the greater of a peer's old and new total (the sum of that peer's deltas), as if totals could only
+    /// grow.
     KeepsMaximum,
     /// A node adds a received total to the previous total, as if it were a delta.
     AddsTotals,
     /// A node keeps the total that arrived last, although messages can arrive out of order.
     KeepsLastReceived,
-    /// A restarted node reuses its incarnation name, but its sequence numbers start over.
+    /// A restarted node publishes its total under the same name as before the restart, although the total and its
+    /// sequence number start again from zero.
     ReusesIncarnationName,
 }
 
@@ -60,7 +62,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "send each change to the others only once",
             profile: FaultProfile::Partitions,
             anomaly: "impossible sum",
-            run: run_lesson_step,
+            run: run_lesson_solution,
         },
     ],
 );
@@ -164,7 +166,7 @@ fn run(flaw: Flaw, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 /// Runs the first solution from the pn-counter lesson.
-fn run_lesson_step(profile: FaultProfile, seed: Seed) -> Run {
+fn run_lesson_solution(profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(3, |cx: &Context| Strategy::Changes.node(cx)),

@@ -1,4 +1,5 @@
-//! Tests that shrinking a mutant's run preserves the cause of its failure.
+//! Tests that shrinking preserves the cause of a failure. Shrinking reduces a failing run of a mutant (a deliberately
+//! broken node) to a smaller run that still fails.
 
 use crate::specimens::MutantSuite;
 use crate::world::FaultProfile;

@@ -21,7 +21,8 @@ use crate::world::FaultProfile;
 /// The number of seeds to try. Each mutant must be rejected with at least one of them.
 const MAX_SEEDS: u64 = 20;
 
-/// The budget for shrinking a mutant's run, in multiples of the original run's cost.
+/// The budget for shrinking a mutant's run (reducing it to a smaller run that still fails), in multiples of the
+/// original run's cost.
 const SHRINK_BUDGET: u64 = 20;
 
 /// A function that runs nodes under a fault profile.

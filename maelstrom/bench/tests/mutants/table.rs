@@ -1,4 +1,5 @@
-//! Runs the mutants to generate the table in the README, and checks that the README is up to date.
+//! Runs the mutants (deliberately broken nodes) to generate the table in the README, and checks that the README is up
+//! to date.
 
 use std::fmt::Write;
 

@@ -16,13 +16,19 @@ use crate::world::FaultProfile;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scheme {
-    /// The correct scheme: the node ID, a random number per incarnation, and a counter.
+    /// The correct scheme: the node ID, a random number that is chosen whenever the node starts, and a counter.
     NodeIncarnationCount,
+    /// Only the wall clock, in milliseconds.
     Clock,
+    /// The node ID, the wall clock, and a counter that restarts whenever the clock changes.
     NodeClockCount,
+    /// A random 20-bit number.
     FewRandomBits,
+    /// Random numbers from a generator that gets the same seed after every restart.
     SameSeed,
+    /// A counter in lin-kv that is incremented without compare-and-set.
     SharedCounter,
+    /// The node ID and a counter. After a restart, the counter resumes from a possibly stale value in lww-kv.
     StaleCount,
 }
 
@@ -34,13 +40,13 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "use a counter without the node's id",
             profile: FaultProfile::NoFaults,
             anomaly: "duplicated",
-            run: |profile, seed| run_lesson_step(Strategy::Count, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::Count, profile, seed),
         },
         Mutant {
             flaw: "count from zero after a restart",
             profile: FaultProfile::Kills,
             anomaly: "duplicated",
-            run: |profile, seed| run_lesson_step(Strategy::NodeCount, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::NodeCount, profile, seed),
         },
         Mutant {
             flaw: "use the clock without the node's id",
@@ -52,7 +58,7 @@ pub static SUITE: MutantSuite = MutantSuite::new(
             flaw: "use the same id for requests in one millisecond",
             profile: FaultProfile::NoFaults,
             anomaly: "duplicated",
-            run: |profile, seed| run_lesson_step(Strategy::Clock, profile, seed),
+            run: |profile, seed| run_lesson_solution(Strategy::Clock, profile, seed),
         },
         Mutant {
             flaw: "count within a millisecond and assume that clocks never step back",
@@ -177,7 +183,7 @@ fn run(scheme: Scheme, profile: FaultProfile, seed: Seed) -> Run {
 }
 
 /// Runs one of the deliberately incorrect solutions from the unique-ids lesson.
-fn run_lesson_step(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
+fn run_lesson_solution(strategy: Strategy, profile: FaultProfile, seed: Seed) -> Run {
     run_workload(
         profile,
         Simulation::new(seed).nodes(3, move |cx: &Context| strategy.node(cx)),

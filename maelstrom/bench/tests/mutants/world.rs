@@ -1,4 +1,5 @@
-//! Fault profiles: the network conditions and faults under which the mutants run. Each profile exposes different flaws.
+//! Fault profiles: the network conditions and faults under which the mutants (deliberately broken nodes) run. Each
+//! profile exposes different flaws.
 
 use std::fmt;
 

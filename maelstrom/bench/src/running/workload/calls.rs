@@ -153,8 +153,8 @@ pub(super) fn set_phases(settings: &Settings, write_function: &'static str) -> P
     phases_with_final_reads(settings, stream)
 }
 
-/// Converts the adversary's access into a set read or a `write_function` operation. The key is ignored, because a set
-/// has no keys.
+/// Converts a read or write of the adversary (a nemesis that also sends requests) into a set read or a `write_function`
+/// operation. The key is ignored, because a set has no keys.
 pub(super) fn set_probe(access: Access, write_function: &'static str) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),

@@ -57,7 +57,7 @@ impl AnomalyCatalog {
     }
 }
 
-/// Returns the last invocation of every request whose last attempt did not succeed, sorted by node.
+/// Returns the last attempt of each request, if that attempt did not succeed. The result is sorted by node.
 pub(super) fn unanswered_requests<'a>(
     attempts: impl Iterator<Item = (&'a Operation, Option<&'a Operation>)>,
 ) -> impl Iterator<Item = &'a Operation> {
@@ -104,12 +104,12 @@ pub(super) fn integer_field(value: &Value, name: &str) -> i64 {
 pub(super) struct Report {
     pub findings: Vec<Finding>,
     pub contradictions: Vec<Contradiction>,
-    /// The reason why the run tested nothing, if that is the case. The verdict is then unknown, unless there are
-    /// findings.
+    /// The reason why the run tested nothing, or `None` if it tested something. A run that tested nothing is invalid if
+    /// it has findings, and otherwise has an unknown verdict.
     pub untested_reason: Option<String>,
     pub metrics: Vec<Figure>,
     pub charts: Vec<Chart>,
-    /// Additional entries of the results map.
+    /// Additional entries of the EDN map that `to_edn` returns.
     pub extra_entries: Vec<(Value, Value)>,
 }
 

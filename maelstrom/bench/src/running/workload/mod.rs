@@ -126,9 +126,9 @@ pub trait Workload: Send + Sync {
     }
 
     /// Returns the operations that implement one write or read of the [adversary](crate::nemesis::Adversary) on `node`.
-    /// A single client performs the operations in order, and stops at the first one that does not succeed. The
-    /// adversary never writes the same value twice, and its keys and values are disjoint from those of the regular
-    /// traffic.
+    /// The adversary is a nemesis that sends its own requests in addition to injecting faults. A single client performs
+    /// the operations in order, and stops at the first one that does not succeed. The adversary never writes the same
+    /// value twice, and its keys and values are disjoint from those of the regular traffic.
     ///
     /// The default implementation returns no operations, in which case the adversary attacks only the workload's own
     /// traffic.
@@ -271,7 +271,7 @@ pub struct SetUp {
 #[derive(Clone, Debug)]
 pub struct Rules {
     /// Whether error replies and timeouts are classified as definite or indefinite failures. If `false`, every error is
-    /// recorded as an exception, and the outcome of the operation is unknown.
+    /// instead recorded as an exception, and the outcome of the operation is unknown.
     pub handles_errors: bool,
     /// The names of the operations that have no side effects. If such an operation gets no reply, it counts as failed.
     pub idempotent: Vec<Cow<'static, str>>,

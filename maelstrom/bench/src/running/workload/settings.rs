@@ -16,7 +16,7 @@ pub struct Settings {
     /// The names of the nodes. Client thread *i* talks to node *i* modulo the node count. The list is empty if a
     /// history is checked without knowing its nodes.
     pub nodes: Vec<String>,
-    /// The total number of operations per second across all clients. At 0, clients perform no operations.
+    /// The total number of operations per second across all clients. If the rate is 0, clients perform no operations.
     pub rate: f64,
     /// The number of client threads.
     pub concurrency: usize,

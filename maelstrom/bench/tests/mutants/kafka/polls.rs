@@ -1,4 +1,4 @@
-//! Mutants that store messages correctly, but return incorrect poll results.
+//! Mutants (deliberately broken log stores) that store messages correctly, but return incorrect poll results.
 
 use glomers::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Mutants that store messages incorrectly.
+//! Mutants (deliberately broken log stores) that store messages incorrectly.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

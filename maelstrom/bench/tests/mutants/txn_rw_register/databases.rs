@@ -84,8 +84,9 @@ impl Database for WritesBeforeReading {
 
 /// Lets transactions read values that other transactions have not written yet.
 ///
-/// This flaw shows up as a cyclic version order. In this workload, reads reveal nothing else about the order of writes,
-/// so a cyclic version order is the only anomaly that the checker can detect at the read uncommitted level.
+/// This flaw shows up as a cycle in the inferred order of a register's versions. At the read uncommitted level, such a
+/// cycle is the only anomaly that the checker can detect, because reading a register reveals little about the order of
+/// its writes.
 #[derive(Default)]
 pub struct ReadsPendingWrites {
     next_txn_id: Cell<u64>,

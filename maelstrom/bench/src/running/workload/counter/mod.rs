@@ -11,8 +11,8 @@ use crate::generator::{Access, Invocation};
 use crate::history::History;
 use crate::seed::ChaCha8Rng;
 
-/// The g-counter workload: a grow-only counter with deltas in `0..=4`. As in Maelstrom, a negative delta causes the
-/// whole operation to be resampled, so two thirds of the operations are reads.
+/// The g-counter workload: a grow-only counter with deltas in `0..=4`. As in Maelstrom, operations are sampled as for
+/// [`PnCounter`], and an addition with a negative delta is discarded. Two thirds of the remaining operations are reads.
 #[derive(Clone, Copy, Debug)]
 pub struct GCounter;
 
@@ -120,7 +120,8 @@ const CALLS: CallTable = CallTable(&[
     Call::read("read", |reply| reply.take_integer("value")),
 ]);
 
-/// Converts the adversary's access into a read or an `add`. The delta is nonzero, and valid in both workloads.
+/// Converts a read or write of the adversary (a nemesis that also sends requests) into a read or an `add`. The delta is
+/// nonzero, and valid in both workloads.
 fn probe(access: Access) -> Invocation {
     match access {
         Access::Read(_) => Invocation::new("read", Value::Nil),

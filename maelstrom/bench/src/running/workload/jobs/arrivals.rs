@@ -15,7 +15,7 @@ use crate::workload::Settings;
 
 /// The exponent of the bounded Pareto distribution of job sizes. A smaller exponent gives a heavier tail.
 const TAIL_EXPONENT: f64 = 1.5;
-/// The size of the largest job, in units. The smallest job has one unit.
+/// The size of the largest job, in units of work. The smallest job has one unit.
 const MAX_UNITS: f64 = 100.0;
 
 /// The maximum number of jobs that wait in memory for a client thread. Further arrivals are sampled once there is room,

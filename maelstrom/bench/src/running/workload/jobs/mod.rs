@@ -1,8 +1,9 @@
 //! The jobs workload: load balancing, measured against an omniscient scheduler.
 //!
-//! Every node is a worker with a number of slots, and accepts jobs from clients. Most jobs arrive at the same node. The
-//! load is open-loop: arrival times are sampled in advance and do not depend on replies. A job's latency counts from
-//! its scheduled arrival, so a slow cluster cannot look faster by slowing down its clients.
+//! Every node is a worker with a number of slots, and accepts jobs from clients. Each slot runs one job at a time. By
+//! default, most jobs arrive at the first node. The load is open-loop: arrival times are sampled in advance and do not
+//! depend on replies. A job's latency counts from its scheduled arrival, so a slow cluster cannot look faster by
+//! slowing down its clients.
 
 mod arrivals;
 mod check;
@@ -121,7 +122,8 @@ impl Workload for Jobs {
         (request["type"] == "job").then(|| Invocation::new("job", value))
     }
 
-    /// Returns the load, as a fraction of the cluster's capacity.
+    /// Returns the load, as a fraction of the cluster's capacity. A rate of 0 turns the load off, and any other rate
+    /// has no effect.
     fn traffic(&self, settings: &Settings) -> f64 {
         if settings.rate > 0.0 {
             settings.options.get("load")

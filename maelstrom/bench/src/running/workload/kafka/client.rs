@@ -101,8 +101,9 @@ impl KafkaClient {
         ))
     }
 
-    /// Replaces the assigned keys. A newly assigned key starts at offset 0. This matches Maelstrom's client, which
-    /// requests the committed offsets but ignores them. A run's metrics depend on this behavior.
+    /// Replaces the assigned keys. A key that stays assigned keeps its position, and a newly assigned key starts at
+    /// offset 0. Starting at 0 matches Maelstrom's client, which requests the committed offsets but ignores them. A
+    /// run's metrics depend on this behavior.
     fn assign(&mut self, keys: &[&str]) {
         let old_positions = std::mem::take(&mut self.positions);
         let position = |key: &str| old_positions.get(key).copied().unwrap_or(0);

@@ -18,8 +18,8 @@ const MAX_POLL_GAP: Duration = Duration::from_millis(400);
 /// The generator of the final phase. Each thread first replaces its client with a `crash` operation. It then assigns
 /// itself every key that was ever written, and polls until it reaches the end of each log.
 ///
-/// If a poll times out, the thread continues with a new client that has no assigned keys, and keeps polling until the
-/// phase's time limit. Maelstrom behaves the same way.
+/// If a poll times out, the thread continues with a new client that has no assigned keys. Its polls then return
+/// nothing, so it keeps polling until the phase's time limit. Maelstrom behaves the same way.
 pub(super) struct FinalReads {
     offsets: Rc<RefCell<OffsetTracker>>,
     /// One reader per thread. Empty until the phase starts.

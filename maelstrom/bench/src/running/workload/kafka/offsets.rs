@@ -21,9 +21,9 @@ pub(super) struct OffsetTracker {
 /// offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct KeyProgress {
-    /// The highest offset that a send returned, or -1.
+    /// The highest offset that a send returned, or -1 if there is none.
     pub sent: i64,
-    /// The highest offset that a poll returned, or -1.
+    /// The highest offset that a poll returned, or -1 if there is none.
     pub polled: i64,
 }
 
@@ -38,9 +38,9 @@ impl OffsetTracker {
         }
     }
 
-    /// Records new offsets. A key is removed from `unseen` once its polled offset catches up with its sent offset. As a
-    /// result, a message counts as unseen if its acknowledgement arrives after it was polled. Maelstrom behaves the
-    /// same way.
+    /// Records new offsets. A key is removed from `unseen` once its polled offset catches up with its sent offset.
+    /// Removal discards the polled offset, so a message counts as unseen if its acknowledgement arrives after it was
+    /// polled. Maelstrom behaves the same way.
     fn record_progress(&mut self, key: Key, update: KeyProgress) {
         let highest = self.highest.entry(key.clone()).or_insert(-1);
         *highest = (*highest).max(update.sent).max(update.polled);

@@ -47,8 +47,8 @@ impl TrafficGenerator {
         }
     }
 
-    /// Decides whether the next operation is a crash, and if so, schedules the following crash. A crash that is due
-    /// competes with the regular operations, which are always due, so it is chosen with probability 1/2.
+    /// Decides whether the next operation is a crash, and if so, schedules the following crash. Once a crash is due,
+    /// each call chooses between the crash and a regular operation with equal probability.
     fn decide_crash(&mut self, context: &mut Turn<'_>) -> bool {
         let crash_time = *self.next_crash.get_or_insert(context.now);
         let should_crash = crash_time <= context.now && context.rng.random();

@@ -22,7 +22,7 @@ use generator::RoundRobinQueries;
 
 pub use check::{LeaderElectionAnalysis, Tenure};
 
-/// The minimum reply timeout. Clients wait ten times the mean latency if that is longer.
+/// The minimum reply timeout. Clients wait this long or ten times the mean network latency, whichever is longer.
 const MIN_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The leader-election workload.

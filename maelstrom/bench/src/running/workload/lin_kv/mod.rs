@@ -129,8 +129,8 @@ impl Workload for LinKv {
 
 /// Generates register operations, and assigns a key to each group of threads.
 struct RegisterGenerator {
-    /// The reader threads. All readers are in the first group, so the other groups only write. This matches Maelstrom,
-    /// which numbers threads globally rather than per group.
+    /// The reader threads. As in Maelstrom, the readers are the lowest-numbered threads of the whole run, not of each
+    /// group. All readers are therefore in the first group, and the other groups only write.
     readers: Range<usize>,
     groups: Vec<ThreadGroup>,
     next_key: u64,

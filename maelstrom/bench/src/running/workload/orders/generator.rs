@@ -17,13 +17,14 @@ use crate::workload::Settings;
 
 /// On average, one in this many operations is a retry of an earlier operation.
 const OPERATIONS_PER_RETRY: u32 = 10;
-/// The fraction of retries that pick an operation with an unknown outcome, if there is one.
+/// The probability that a retry repeats an operation with an unknown outcome, if there is one. The other retries repeat
+/// an operation with a known outcome.
 const UNKNOWN_RETRY_FRACTION: f64 = 0.75;
 /// On average, one in this many payments is sent before its order.
 const PAYMENTS_PER_EARLY_PAYMENT: u32 = 3;
 /// The exponent of the Zipf distribution of product popularity.
 const ZIPF_EXPONENT: f64 = 1.0;
-/// The maximum quantity of an order line.
+/// The maximum quantity of an order line, which is the part of an order that requests one product.
 const MAX_QUANTITY: u64 = 5;
 /// The number of recent orders that later payments and status reads can refer to.
 const MAX_RECENT_ORDERS: usize = 1000;
@@ -152,12 +153,13 @@ impl TrafficGenerator {
         id
     }
 
-    /// Records an order that the adversary or the user sent, so that the final phase also reads it.
+    /// Records an order that the user or the adversary (a nemesis that also sends requests) sent, so that the final
+    /// phase also reads it.
     fn record_external_order(&mut self, order: &Value) {
         let Some(id) = order.get("order").and_then(Value::as_str) else {
             return;
         };
-        // Search backward, because the generator's own orders were added recently.
+        // This method also sees the generator's own orders. Their IDs are near the end of the list, so search backward.
         let mut order_ids = self.order_ids.borrow_mut();
         if !order_ids.iter().rev().any(|other| other == id) {
             order_ids.push(id.to_owned());

@@ -1,4 +1,5 @@
-//! Translates the adversary's writes and reads into operations of the orders workload.
+//! Translates the adversary's writes and reads into operations of the orders workload. The adversary is a nemesis that
+//! sends its own requests in addition to injecting faults.
 
 use super::{map_invocation, product_name};
 use crate::edn::Value;

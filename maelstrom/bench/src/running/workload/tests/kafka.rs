@@ -107,8 +107,8 @@ fn operation_mix_has_expected_ratios() {
         count_ops(&main, "assign"),
     );
     assert_fraction(assigns, main.len() - count_ops(&main, "crash"), 1.0 / 64.0);
-    // A write to a key that has reached its limit of 16 writes is resampled, so on average 17 of every 33 operations
-    // are polls.
+    // Sends and polls are sampled equally often, but a key accepts only 16 sends, and the 17th is discarded. On
+    // average, there are therefore 17 polls for every 16 sends.
     assert_fraction(polls, sends + polls, 17.0 / 33.0);
 }
 
@@ -142,8 +142,10 @@ fn one_third_of_assign_ops_include_unpolled_keys() {
     assert_fraction(catch_up_count, assigns.len(), 1.0 / 3.0);
 }
 
+/// The generator sometimes postpones a `send` to make room for an `assign`. If it lost the postponed `send`, the
+/// message numbers of that key would have a gap.
 #[test]
-fn postponed_operations_are_not_lost() {
+fn sent_messages_have_no_gaps() {
     let (history, _) = run_with_correct_node(settings(1, 4, 500.0), 60);
     let (main, _) = split_phases(&history, 60);
     let mut last_messages = BTreeMap::<String, i64>::new();
@@ -165,7 +167,7 @@ fn each_client_crashes_every_30_seconds_on_average() {
     let (history, _) = run_with_correct_node(settings(1, 20, 100.0), 300);
     let (main, _) = split_phases(&history, 300);
     let crashes: Vec<_> = main.iter().filter(|op| op.f == "crash").collect();
-    // The gaps between crashes are uniformly distributed in [0, 3 s).
+    // Across all 20 clients, a crash occurs every 1.5 s on average: the gaps are uniform in [0, 3 s).
     assert!(
         (170..230).contains(&crashes.len()),
         "{} crashes",

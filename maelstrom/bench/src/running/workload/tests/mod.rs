@@ -36,7 +36,7 @@ struct Harness<'a, N> {
     now: Duration,
 }
 
-/// Returns settings without options. [`run`] adds the workload's defaults.
+/// Returns settings without workload-specific options. [`run`] adds those options, with their default values.
 fn settings(nodes: usize, concurrency: usize, rate: f64) -> Settings {
     Settings {
         concurrency,

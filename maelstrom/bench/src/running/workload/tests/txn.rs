@@ -41,7 +41,7 @@ fn transaction_length_is_uniform_from_1_to_4() {
 }
 
 #[test]
-fn key_is_retired_after_16_sequential_writes() {
+fn each_key_gets_at_most_16_consecutive_values() {
     let workloads: [(&dyn Workload, &str); 2] = [(&TxnListAppend, "append"), (&TxnRwRegister, "w")];
     for (workload, write_function) in workloads {
         let (mut last_values, mut seen_keys) = (BTreeMap::<i64, i64>::new(), BTreeSet::new());

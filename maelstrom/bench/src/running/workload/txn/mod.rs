@@ -165,8 +165,8 @@ impl Workload for TxnRwRegister {
         let models = parse_models(settings.options.text("consistency-models"));
         let analysis = txn::rw_register::check(history, &models);
         // As in Maelstrom, a history without any dependencies between transactions is invalid, because the nodes
-        // returned nothing useful. This rule applies only if the nodes are known. Otherwise the history was recorded by
-        // another tool, and may legitimately have no dependencies.
+        // returned nothing useful. This rule applies only if the settings list the nodes. If they list none, the
+        // history was recorded by another tool, and may legitimately have no dependencies.
         if settings.nodes.is_empty() {
             Box::new(analysis)
         } else {
@@ -179,7 +179,7 @@ impl Workload for TxnRwRegister {
 fn invocation_from_request(request: &Json) -> Option<Invocation> {
     let micro_ops = request.get("txn")?.as_array()?.iter();
     let micro_ops = micro_ops.map(|micro_op| match micro_op.as_array()?.as_slice() {
-        [f, key, value] => Some(encode_micro_op(f.as_str()?, key, value)),
+        [f, key, value] => Some(micro_op_to_edn(f.as_str()?, key, value)),
         _ => None,
     });
     let micro_ops: Option<_> = micro_ops.collect();
@@ -187,7 +187,7 @@ fn invocation_from_request(request: &Json) -> Option<Invocation> {
 }
 
 /// Returns a micro-operation in the history's format.
-fn encode_micro_op(f: &str, key: &Json, value: &Json) -> Value {
+fn micro_op_to_edn(f: &str, key: &Json, value: &Json) -> Value {
     Value::vector([
         Value::keyword(f),
         Value::from_json(key),
@@ -257,7 +257,7 @@ impl DataModel {
             {
                 Err(malformed("a read must yield a list or null"))
             }
-            Some(f) if f == "r" || f == self.write_function() => Ok(encode_micro_op(f, key, value)),
+            Some(f) if f == "r" || f == self.write_function() => Ok(micro_op_to_edn(f, key, value)),
             _ => Err(malformed("unknown function in a micro-operation")),
         }
     }

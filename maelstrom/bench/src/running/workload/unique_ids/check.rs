@@ -12,7 +12,7 @@ use crate::check::{Analysis, Contradiction, Finding, Flaw, VALID_IN_EDDY, Verdic
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 
-/// The maximum number of duplicate IDs that the results map lists.
+/// The maximum number of duplicate IDs that the EDN results list.
 const MAX_LISTED_DUPLICATES: usize = 48;
 
 /// The maximum number of duplicate IDs that an explanation lists.
@@ -68,7 +68,7 @@ pub fn check(history: &History) -> UniqueIdsAnalysis {
 fn id_range<'a>(ids: impl Iterator<Item = &'a Value>) -> Result<Option<(Value, Value)>, Unordered> {
     let mut range: Option<(&Value, &Value)> = None;
     for id in ids {
-        // The first ID is compared with itself, because even a single object is not comparable.
+        // The first ID is compared with itself, so that a JSON object causes an error even if it is the only ID.
         let (min_id, max_id) = range.unwrap_or((id, id));
         let unordered = |other: &Value| Unordered(other.clone(), id.clone());
         let versus_min = compare_ids(id, min_id).ok_or_else(|| unordered(min_id))?;

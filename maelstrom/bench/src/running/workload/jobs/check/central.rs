@@ -1,14 +1,14 @@
-//! Central, non-preemptive schedulers. Unlike the ideal scheduler, and like the real workers, they let a job keep its
-//! slot until it finishes.
+//! Central, non-preemptive schedulers. As on the real workers, a job keeps its slot until it finishes. In contrast, the
+//! scheduler in module `ideal` can preempt jobs.
 //!
 //! These schedulers know the size of each arriving job and the speed of each worker, have all slots of the cluster in
 //! one pool, and move jobs instantly. A job starts on the fastest free slot, unless it would finish sooner by waiting
-//! for a busy slot. No single queueing policy minimizes the p99 slowdown at every load, so the checker simulates three
-//! policies and uses the best result:
+//! for a busy slot. No single queueing policy minimizes the p99 slowdown (latency divided by service time) at every
+//! load, so the checker simulates three policies and uses the best result:
 //!
 //! - first come, first served
 //! - shortest job first
-//! - lowest `arrival + 32 * work` first, where jobs of more than ten units may use at most 40% of the slots
+//! - aging: lowest `arrival + 32 * work` first, where jobs of more than ten units may use at most 40% of the slots
 //!
 //! The gap between the best result and the ideal scheduler shows the benefit of preemption.
 

@@ -58,7 +58,8 @@ impl<'a> JobLog<'a> {
                         invocation,
                         completion,
                     };
-                    // A retried job gets the cached result, unless the first attempt was refused.
+                    // Keep a job's first attempt, because a retry only gets the cached result. If the first attempt was
+                    // refused, keep the retry instead.
                     let first_attempt = log.jobs.entry(job.id).or_insert(job);
                     if first_attempt
                         .completion
@@ -137,7 +138,8 @@ impl Faults {
         kills.any(|kill| kill.hits(node) && kill.from >= from)
     }
 
-    /// Returns the time, node and new slowness factor of every speed change.
+    /// Returns the time, node and new slowness factor of every speed change. The factor multiplies the node's service
+    /// times, so 1 is full speed.
     pub fn speed_changes(&self) -> impl Iterator<Item = (Duration, &str, f64)> {
         self.0.iter().flat_map(|fault| {
             let slowdowns = slowed_nodes(fault).map(|(node, factor)| (fault.from, node, factor));

@@ -121,7 +121,8 @@ mod tests {
             .with_speed_change(0.0, 5.0)
             .with_speed_change(10.0, 1.0);
         let jobs = jobs([(0.0, 20.0), (0.0, 10.0)]);
-        // The long job finishes after 28 s, although it would take 100 s at the speed at which it started.
+        // The long job starts on the slow slot, where its service time is 100 s. It finishes after only 28 s because
+        // the slot recovers, and its slowdown is rounded up to the minimum of 1.
         assert_eq!(simulate(&jobs, pool), [1.0, 1.0]);
     }
 }

@@ -1,8 +1,9 @@
 //! The jobs checker. It checks that every job ran exactly once and took at least its service time.
 //!
 //! At the end of a run, the workers report which jobs they executed. A killed worker forgets which jobs it ran, so
-//! those jobs do not count as lost. The timing checks rely only on what is certain. For example, if a 20 ms job
-//! completes 25 ms after its arrival, it must have been running between 5 ms and 20 ms.
+//! those jobs do not count as lost. A job's exact start time is unknown, so the timing checks use only the interval in
+//! which the job must have been running. For example, if a 20 ms job completes 25 ms after its arrival, it must have
+//! been running between 5 ms and 20 ms.
 
 mod central;
 mod evidence;
@@ -46,9 +47,9 @@ pub struct JobsAnalysis {
     answered_slowdowns: Vec<f64>,
     /// The number of jobs that were unanswered or refused.
     unanswered_count: usize,
-    /// The sorted slowdowns under the ideal scheduler.
+    /// The sorted slowdowns under the ideal scheduler, a simulated baseline that can preempt jobs.
     ideal_slowdowns: Vec<f64>,
-    /// The p99 slowdown under the best central non-preemptive scheduler.
+    /// The p99 slowdown under the best central non-preemptive scheduler, which is a second simulated baseline.
     central_p99: Option<f64>,
     /// The slot utilization of each worker.
     utilization: BTreeMap<String, f64>,

@@ -125,7 +125,8 @@ fn find_excess_work(worker: &str, executions: &[&Execution<'_>], slots: u64) -> 
         let step = window / 2;
         let mut work: BTreeMap<u128, Duration> = BTreeMap::new();
         for execution in executions {
-            // Window `k` covers `[k * step, k * step + window]`. Find the windows that contain the whole execution.
+            // Window `k` covers `[k * step, k * step + window]`. Find the windows that contain both the job's arrival
+            // and its reply.
             let last_window = execution.arrival.as_nanos() / step.as_nanos();
             let first_window = execution
                 .end

@@ -207,7 +207,8 @@ fn slowdown_uses_worker_speed_at_job_start() {
     let recovery = "nemesis info recover-speed :all :time 150000000\n\
                     nemesis info recover-speed {\"n1\" 1} :time 150000000\n";
     let final_reports = final_report("n1", "[\"j1\" 1]");
-    // The job holds its slot for 100 ms, from 100 to 200 ms.
+    // The worker is five times slower until 150 ms. The job starts at 100 ms, so its service time is 100 ms instead of
+    // 20 ms.
     let entries =
         slow_fault.to_owned() + &job(0, "j1", 4, "n1", 0, 200) + recovery + &final_reports;
     assert_eq!(analyze(&entries).slowdown(0.5), Some(2.0));

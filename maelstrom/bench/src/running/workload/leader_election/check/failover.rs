@@ -9,7 +9,8 @@ use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
 /// Returns the failover times, sorted. A failover starts with a fault that affects the leader. It ends at the first
-/// *claim* (a reply in which a node reports itself as the leader) with a different leader or term.
+/// *claim* (a reply in which a node reports itself as the leader) with a different leader or term than before the
+/// fault.
 ///
 /// If several faults precede the same claim, only the first fault counts. There is no failover if the leader survives
 /// the fault, that is, if it claims the same term again after the fault has ended and before any different claim.

@@ -1,4 +1,5 @@
-//! Finds and describes the anomalies of leader election.
+//! Finds and describes the anomalies of leader election. A *claim* is a reply in which a node reports itself as the
+//! leader, and a *tenure* is one node's leadership in one term.
 
 use std::collections::BTreeMap;
 

@@ -69,7 +69,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> LeaderElectionAna
     }
     findings::report_decreasing_terms(&mut findings, &replies);
     findings::report_final_disagreement(&mut findings, history, &replies);
-    // A history without any leader does not test for split brain.
+    // If no node was ever the leader, the absence of split brain proves nothing.
     let untested_reason = "no node ever reported itself as the leader, so nothing was tested";
     let untested_reason = tenures.is_empty().then(|| untested_reason.to_owned());
     let mut analysis = LeaderElectionAnalysis {

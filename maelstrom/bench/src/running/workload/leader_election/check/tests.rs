@@ -64,7 +64,8 @@ fn only_overlapping_tenures_are_split_brain() {
 
 #[test]
 fn possible_but_unproven_overlap_is_not_split_brain() {
-    // n0's second query was invoked before n1's first query completed.
+    // n0's second query was invoked before n1's first query completed, so n0 may have answered before n1 became the
+    // leader.
     let text = "0 invoke leader \"n0\"\n\
                 0 ok leader {:node \"n0\" :leader \"n0\" :term 1}\n\
                 0 invoke leader \"n0\"\n\

@@ -72,7 +72,7 @@ fn report_unanswered_reads(findings: &mut Findings, history: &History) {
     CATALOG.report(findings, "no-final-answer", examples.collect());
 }
 
-/// Returns the total quantity of a product in requests with an unknown outcome.
+/// Returns the total quantity of a product in all orders and restocks whose outcome is unknown.
 fn indeterminate_quantity(ledger: &Ledger<'_>, product: &str) -> i64 {
     let orders = ledger
         .orders

@@ -1,4 +1,5 @@
-//! Checks that acknowledged decisions and payments are visible to later reads and never change.
+//! Checks that acknowledged decisions and payments are visible to later reads and never change. An order's *decision*
+//! is whether it was accepted or rejected. A payment that arrives before the decision is *held* until then.
 
 use std::collections::BTreeMap;
 
@@ -134,7 +135,7 @@ impl OrderAnomalies {
             });
         }
         for (payment, reply) in paid_payments {
-            if !order_payments.may_have_paid(payment, reply.index) {
+            if !order_payments.may_have_taken_effect(payment, reply.index) {
                 self.add_example("phantom", [reply], |[a]| {
                     format!(
                         "order {id} was paid by {payment} ({a}), but no such payment of it could have taken effect by then"
@@ -213,8 +214,8 @@ struct OrderPayments<'l, 'a> {
 }
 
 impl<'l, 'a> OrderPayments<'l, 'a> {
-    /// Returns a payment that must have been captured (taken effect) before `index`, and the reply that proves it. A
-    /// payment must have been captured if it was reported as paid, or if it was held and its order was accepted.
+    /// Returns a payment that must have been captured (taken effect) before `index`, and the reply that proves it. The
+    /// proof is either a `paid` reply, or a `held` reply for an order that was accepted before `index`.
     fn payment_captured_before(&self, index: HistoryIndex) -> Option<(&'l str, &'a Operation)> {
         let acceptance = self.order.evidence_for(Decision::Accepted);
         let is_accepted = acceptance.is_some_and(|evidence| evidence.completion.index < index);
@@ -256,7 +257,7 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
     }
 
     /// Returns whether `payment` may have taken effect on this order before `index`.
-    fn may_have_paid(&self, payment: &str, index: HistoryIndex) -> bool {
+    fn may_have_taken_effect(&self, payment: &str, index: HistoryIndex) -> bool {
         let mut payments = self.payments.iter();
         let entry = payments.find(|(id, entry)| *id == payment && entry.order == self.id);
         entry.is_some_and(|(_, entry)| {
@@ -270,6 +271,6 @@ impl<'l, 'a> OrderPayments<'l, 'a> {
         let mut others = self.payments.iter().filter(|(id, _)| *id != payment);
         self.order.evidence_for(Decision::Accepted).is_some()
             && self.order.evidence_for(Decision::Rejected).is_none()
-            && !others.any(|(id, _)| self.may_have_paid(id, index))
+            && !others.any(|(id, _)| self.may_have_taken_effect(id, index))
     }
 }

@@ -1,4 +1,5 @@
-//! Compares the checker with an exhaustive search for a linearization, on single-line orders with known outcomes.
+//! Compares the checker with an exhaustive search for a linearization, on histories in which each order is for a single
+//! product and every outcome is known.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};

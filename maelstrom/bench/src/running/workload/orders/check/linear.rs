@@ -12,7 +12,7 @@ use crate::check::object::{Call, Model, Outcome, linearize};
 use crate::history::Operation;
 use crate::workload::findings::{example_at, string_field};
 
-/// The maximum number of configurations to explore per order or product.
+/// The maximum number of configurations (states of the linearizability search) to explore per order or product.
 const MAX_CONFIGURATIONS: usize = 50_000;
 
 /// An operation on the stock of one product.
@@ -83,8 +83,8 @@ type StockCalls<'a> = (Vec<Call<StockOp>>, Vec<&'a Operation>);
 
 /// Returns the calls on each product. A product is omitted if any of its operations has an unknown outcome.
 ///
-/// Rejections are included only if every order has a single line. Otherwise a rejection may be due to another line, or
-/// to another order's reservation.
+/// Rejections are included only if every order is for a single product. Otherwise a rejection may be due to a shortage
+/// of another product, or to stock that another order had temporarily reserved.
 fn stock_calls<'a>(ledger: &Ledger<'a>) -> BTreeMap<&'a str, StockCalls<'a>> {
     let mut products: BTreeMap<&str, StockCalls<'a>> = BTreeMap::new();
     let mut excluded_products = Vec::new();
@@ -299,7 +299,7 @@ fn order_calls<'a>(ledger: &Ledger<'a>, order: &Order<'a>) -> OrderCalls<'a> {
             );
             if reply.is_some_and(|reply| reply_status(reply) != "held") {
                 // The node may have held the payment, and delayed its reply until the order was decided. Add a second
-                // call to model that earlier step.
+                // call, without a result, that models the moment when the node began to hold the payment.
                 add_call(invoked, reply, OrderOp::Pay(payment, None));
             }
         }

@@ -60,7 +60,8 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
     stock::report_unjustified_rejections(&mut findings, &ledger, &totals);
     agreement::check(&mut findings, history, &ledger);
     readings::check_final_statistics(&mut findings, &ledger, &totals);
-    // Skip the linearizability searches if the simpler checks have already found an anomaly.
+    // Run a linearizability search only if the simpler checks found nothing. For orders, only the checks of module
+    // `decisions` count. For products, every check counts.
     if orders_are_consistent {
         linear::check_orders(&mut findings, &ledger);
     }
@@ -77,7 +78,7 @@ pub(super) fn check(history: &History, _: &Settings) -> OrdersAnalysis {
         count_orders(Decision::Accepted),
         count_orders(Decision::Rejected),
     );
-    // A history without sales does not test overselling.
+    // If nothing was sold, the absence of overselling proves nothing.
     let untested_reason = (accepted_count == 0).then(|| {
         format!("no order was accepted ({rejected_count} were rejected): nothing was sold, so nothing was tested")
     });

@@ -30,7 +30,8 @@ impl RunningTotal {
     }
 }
 
-/// The quantities that have a running total. Restocks and sales are counted in units of the product.
+/// The quantities that have a running total. Restocks and sales are counted in units of the product. `PossibleOrders`
+/// and `CertainOrders` count the accepted orders that include the product.
 #[derive(Clone, Copy)]
 pub(super) enum Quantity {
     PossibleRestocks,

@@ -8,7 +8,7 @@ use super::movements::{StockTotals, find_bounds_violation};
 use crate::check::findings::{Example, Findings, place};
 
 /// Reports stock reads that are outside the possible bounds. An incorrect read in the final phase is reported as a more
-/// specific anomaly: units were lost, counted twice, or never released.
+/// specific anomaly: a lost restock, a request that was counted twice, or a leak (any other difference).
 pub(super) fn check_stock_reads(
     findings: &mut Findings,
     ledger: &Ledger<'_>,

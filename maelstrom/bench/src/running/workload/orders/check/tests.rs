@@ -234,8 +234,8 @@ fn held_payment_is_captured_when_order_is_accepted() {
     assert_valid(&[prefix[0], prefix[1], rejected, "1 pay o1 y1 => refunded"]);
 }
 
-/// Payment y2 is held before the order arrives. Payment y1 may still be the one that is captured, but only if it was
-/// invoked before the order, so that it could have been held too.
+/// Payment y2 arrives before its order, so the node holds it. Payment y1 may still be the one that is captured (takes
+/// effect), but only if it was invoked before the order, so that it could have been held too.
 #[test]
 fn in_flight_payment_may_count_as_held() {
     let prefix = ["0 restock r1 p0 5 => ok", "1 pay o1 y2 => held"].map(history_entries);
