@@ -9,8 +9,8 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, MutantSuite};
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
+use crate::suite::{Mutant, MutantSuite};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Flaw {

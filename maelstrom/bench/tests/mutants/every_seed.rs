@@ -12,9 +12,9 @@ use eddy_bench::check::Verdict;
 use eddy_bench::seed::Seed;
 use eddy_bench::simulation::Run;
 
-use crate::specimens::{Mutant, MutantSuite};
+use crate::naive_checks::cross_check;
+use crate::suite::{Mutant, MutantSuite};
 use crate::table::ALL_SUITES;
-use crate::witness::cross_check;
 
 /// The default number of seeds. `EDDY_SEEDS` overrides it.
 const DEFAULT_SEED_COUNT: u64 = 300;

@@ -10,8 +10,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, MutantSuite};
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
+use crate::suite::{Mutant, MutantSuite};
 
 pub static SUITE: MutantSuite = MutantSuite::new(
     &workload::GCounter,

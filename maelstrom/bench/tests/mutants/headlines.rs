@@ -8,7 +8,7 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::explain;
 use expect_test::expect_file;
 
-use crate::specimens::MutantSuite;
+use crate::suite::MutantSuite;
 
 fn assert_headlines_match(suite: &MutantSuite) {
     let mut text = String::new();

@@ -6,7 +6,7 @@ use eddy_bench::check::{Verdict, check};
 use eddy_bench::history::History;
 use eddy_bench::simulation::Run;
 
-use crate::specimens::MutantSuite;
+use crate::suite::MutantSuite;
 use crate::table::ALL_SUITES;
 
 /// The number of points at which each history is truncated.

@@ -11,8 +11,8 @@ use eddy_bench::simulation::{Load, Run, Simulation, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-use crate::specimens::{Mutant, MutantSuite};
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
+use crate::suite::{Mutant, MutantSuite};
 use polls::*;
 use storage::*;
 

@@ -16,8 +16,8 @@ use glomers::prelude::*;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use crate::specimens::{Mutant, MutantSuite};
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
+use crate::suite::{Mutant, MutantSuite};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flaw {

@@ -2,13 +2,13 @@
 //! of mutants in the README.
 
 mod every_seed;
+mod fault_profile;
 mod headlines;
 mod interruption;
-mod smallest;
-mod specimens;
+mod naive_checks;
+mod shrinking;
+mod suite;
 mod table;
-mod witness;
-mod world;
 
 mod broadcast;
 mod echo;

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use expect_test::expect_file;
 
-use crate::specimens::MutantSuite;
+use crate::suite::MutantSuite;
 
 const START_MARKER: &str = "<!-- The table of mutants is written by `UPDATE_EXPECT=1 cargo test -p eddy-bench --test mutants -- --include-ignored`. -->\n";
 const TABLE_HEADER: &str = "\

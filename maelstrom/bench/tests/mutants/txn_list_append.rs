@@ -12,8 +12,8 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use tokio::time::sleep;
 
-use crate::specimens::{Mutant, MutantSuite};
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
+use crate::suite::{Mutant, MutantSuite};
 
 /// The bug that is injected into the database.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -11,8 +11,8 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::specimens::{Mutant, MutantSuite};
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
+use crate::suite::{Mutant, MutantSuite};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scheme {

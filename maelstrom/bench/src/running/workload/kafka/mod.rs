@@ -5,7 +5,7 @@
 //! client reads all logs from the beginning.
 
 mod client;
-mod finale;
+mod final_phase;
 mod offsets;
 mod traffic;
 
@@ -24,7 +24,7 @@ use crate::generator::{Access, Invocation, Stagger};
 use crate::history::History;
 use crate::limits::{KEYS, WRITES_PER_KEY};
 use client::KafkaClient;
-use finale::FinalReads;
+use final_phase::FinalReads;
 use offsets::{Key, OffsetTracker};
 use traffic::TrafficGenerator;
 

@@ -5,7 +5,7 @@
 //! serves every kind of request. Each request that changes state carries an ID, and must be idempotent.
 
 mod check;
-mod finale;
+mod final_phase;
 mod generator;
 mod probe;
 
@@ -23,7 +23,7 @@ use crate::edn::Value;
 use crate::generator::{Access, Invocation, Stagger};
 use crate::history::History;
 use crate::limits::{PRODUCTS, STEPS};
-use finale::FinalReads;
+use final_phase::FinalReads;
 use generator::{OrderIds, TrafficGenerator};
 
 pub use check::OrdersAnalysis;

@@ -16,7 +16,7 @@ use eddy_bench::seed::Seed;
 use eddy_bench::simulation::{EVENTS_MAX, Run, shrink_beside, story};
 use eddy_bench::workload::{EchoAnalysis, UniqueIdsAnalysis, Workload};
 
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
 
 /// The number of seeds to try. Each mutant must be rejected with at least one of them.
 const MAX_SEEDS: u64 = 20;

@@ -1,8 +1,8 @@
 //! Tests that shrinking preserves the cause of a failure. Shrinking reduces a failing run of a mutant (a deliberately
 //! broken node) to a smaller run that still fails.
 
-use crate::specimens::MutantSuite;
-use crate::world::FaultProfile;
+use crate::fault_profile::FaultProfile;
+use crate::suite::MutantSuite;
 use crate::{broadcast, g_set};
 
 /// Shrinks the run of the first mutant that fails under partitions, and asserts that the shrunk run still contains a
