@@ -43,8 +43,8 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
     }
 }
 
-/// Returns the exit code of `eddy test -w`, which is Maelstrom's code for the worst run. An anomaly takes precedence
-/// over an aborted run.
+/// Returns the exit code of `eddy test -w`, which is the code that Maelstrom would return for the worst verdict among
+/// the runs. If a run aborted and no run is invalid, returns [`EXIT_CRASH`] instead.
 pub fn maelstrom_exit_code(result: &SuiteResult) -> u8 {
     let runs = &result.runs;
     let worst_verdict = runs

@@ -52,7 +52,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The request handler of a server.
 pub(crate) trait Site: Send + Sync + 'static {
-    /// Validates a request's method, URL and headers, and returns the path to pass to the `answer` method.
+    /// Validates a request's method, URL and headers, and returns the path to pass to the `answer` method of this
+    /// trait.
     ///
     /// # Errors
     ///
@@ -175,12 +176,12 @@ impl Server {
                 thread::sleep(RETRY_INTERVAL);
                 continue;
             };
+            // Each connection's thread holds a clone of `site`, so the reference count tracks the open connections.
             while Arc::strong_count(&site) as u64 > connections_max() {
                 thread::sleep(RETRY_INTERVAL);
             }
             let site = Arc::clone(&site);
-            // If the thread cannot be spawned, the connection is closed. Errors caused by disconnecting clients are
-            // ignored.
+            // If the thread cannot be spawned, the connection is closed. Errors are ignored when a client disconnects.
             let _ = thread::Builder::new().spawn(move || serve(connection, &*site));
         }
     }

@@ -48,6 +48,7 @@ impl<Cell> Table<Cell> {
 impl<Cell: Render> Table<Cell> {
     /// Returns the table as HTML. The first cell of a row is its heading.
     pub fn to_html(&self) -> Markup {
+        // The style sheet right-aligns cells of the class `n` (number).
         let class = |column: usize| self.numeric_columns.contains(&column).then_some("n");
         html! {
             div.scroll { table {

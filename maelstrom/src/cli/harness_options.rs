@@ -37,7 +37,8 @@ pub(super) struct HarnessOptions {
 }
 
 impl HarnessOptions {
-    /// Builds a request to run on the given harnesses, or on the default harness if `benches` is empty.
+    /// Builds a request to run on the test harnesses in `benches` (Eddy in real time, Eddy in simulation, or
+    /// Maelstrom). If `benches` is empty, the default harness is used.
     pub fn request(&self, benches: impl IntoIterator<Item = Bench>) -> Request {
         Request {
             benches: benches.into_iter().collect(),

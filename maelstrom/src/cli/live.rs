@@ -120,8 +120,8 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
     Ok(finished.results.verdict().exit_code())
 }
 
-/// Returns the configuration of a stored run, its recorded events up to `at`, and the command that resumes the run at
-/// that time.
+/// Prepares to resume the run that is stored in the directory `from`, at the time `at`. Returns the run's
+/// configuration, its recorded events up to that time, and the shell command that resumes it there.
 fn resume_config(
     user_config: TestConfig,
     from: &Path,
@@ -168,8 +168,8 @@ fn resolve_run_path(run: &Path) -> Result<PathBuf> {
         .unwrap_or(absolute))
 }
 
-/// Makes read committed the default consistency model for `txn-rw-register`, as challenge 6c requires. The workload
-/// normally uses Maelstrom's default model, which no totally available program can satisfy.
+/// Makes read committed the default consistency model for `txn-rw-register`, as challenge 6c requires. Otherwise the
+/// workload would use Maelstrom's default model, which no totally available program can satisfy.
 fn with_default_model(mut options: TestConfig) -> TestConfig {
     if options.workload() == "txn-rw-register" {
         let models = options
@@ -224,7 +224,7 @@ pub(super) fn adapt_test_options(command: clap::Command) -> clap::Command {
         .mut_arg("workload", |workload| workload.help("The workload"))
 }
 
-/// Rejects the `eddy test` options that search for failures across many runs.
+/// Rejects the `eddy test` options that a live cluster does not support. Most of them concern batches of runs.
 fn reject_batch_options(options: &TestConfig, reporting: &Reporting) -> Result<(), &'static str> {
     if options.seeds.is_some() || options.swarm || options.shrunk.is_some() {
         return Err("--seeds, --swarm and --shrunk are options of eddy test, not of eddy live");

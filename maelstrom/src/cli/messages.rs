@@ -84,7 +84,8 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
             Some(read_table(path)?),
         )
     } else {
-        // The history is needed only to read Maelstrom's journal. A run that aborted early has no history.
+        // The history is needed only to read the message journal of a Maelstrom run. Ignore a read error, because a run
+        // that aborted early has no history.
         let run = RunDirectory::open(path);
         let history = run.is_maelstroms().then(|| run.history().ok()).flatten();
         (path, read_messages(path, &history.unwrap_or_default())?)
@@ -122,8 +123,8 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     Ok(0)
 }
 
-/// Returns the index of an operation's invocation. Messages refer to the invocation, but explanations cite the
-/// completion.
+/// Returns the history index of an operation's invocation, given the index of its invocation or completion. Messages
+/// refer to the invocation, but users may pass the completion, which explanations of anomalies cite.
 fn invocation_index(directory: &Path, index: usize) -> usize {
     // The history may be missing if the user passed only a message log.
     let history = RunDirectory::open(directory).history().unwrap_or_default();
@@ -174,7 +175,8 @@ impl MessagesOptions {
     }
 
     /// Returns a warning for each `--node`, `--type` or `--fate` value that matches no message, since such a value is
-    /// probably a typo. If there are no such values, returns one warning if the combined filters match nothing.
+    /// probably a typo. If every value matches some message but no message passes all the filters, returns a single
+    /// warning.
     fn unmatched_filter_warnings(&self, table: &MessageTable) -> Vec<String> {
         let fates: BTreeSet<&str> = table.rows.iter().flat_map(matching_fates).collect();
         let filters = [

@@ -160,7 +160,7 @@ pub(crate) fn run(
     }
 }
 
-/// Switches `test` and `analyze` to Maelstrom's output format, unless `--json` is set.
+/// Switches `eddy test` and `eddy analyze` to Maelstrom's output format. With `--json`, the output remains JSON.
 fn enable_maelstrom_output(command: &mut Command) {
     match command {
         Command::Test(command) if !command.args.reporting.json => {

@@ -1,4 +1,5 @@
-//! `eddy rank`: compares the user's programs with every step of our lesson and with Fly.io's limits.
+//! `eddy rank`: compares the user's programs with our own solutions and with Fly.io's limits. Our lesson for a
+//! challenge improves its solution in steps, and each step is ranked as a separate program.
 
 use std::path::{Path, PathBuf};
 
@@ -109,8 +110,8 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
     Ok(if is_incomplete { EXIT_CRASH } else { 0 })
 }
 
-/// Returns how many seeds to compare. The result is at most the number of seeds in the reference results that ship with
-/// Eddy.
+/// Returns how many seeds to compare. The result is at most the number of seeds in the reference results, which are the
+/// results of the lesson steps that ship with Eddy.
 fn seed_count(options: &RankOptions, reference: &Reference) -> Result<u64> {
     let available_seeds = reference.runs.len() as u64;
     match &options.harness.seeds {

@@ -105,8 +105,8 @@ fn build_tasks(
     options.harness.apply(tasks.collect::<Result<_>>()?)
 }
 
-/// Returns the selected challenges, each with its program if one was found. Also prints the executables that were not
-/// used.
+/// Returns the selected challenges, each with its program if one was found. Also prints the names of the executables
+/// that were found but not used.
 fn selected_challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<Program>)>> {
     let mut suites = Suite::official();
     let programs = Programs::open(

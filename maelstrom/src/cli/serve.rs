@@ -31,8 +31,8 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     if !store.is_dir() {
         return Err(usage(missing_store_message(store)));
     }
-    // PID 1 of a container ignores signals that have no handler. Install a handler, which remains in place after the
-    // guard is dropped.
+    // In a container, Eddy may be PID 1, which ignores signals that have no handler. `Interrupts::watch` installs a
+    // handler, which remains in place after the returned guard is dropped.
     drop(Interrupts::watch()?);
     let browser = Browser::open(store)?;
     let server = Server::listen(host, *port)?;

@@ -1,5 +1,6 @@
 //! `eddy suite`: runs tests and checks their metrics against targets. The built-in suites include the official
-//! challenges.
+//! challenges. A target is either a *limit*, which Fly.io sets, or a *goal*, which the suite's author sets. Our lesson
+//! for a challenge improves its solution in *steps*, and a node option such as `--strategy star` selects a step.
 
 use std::path::{Path, PathBuf};
 
@@ -48,7 +49,7 @@ pub(super) struct SuiteOptions {
     #[arg(long, value_name = "STEP")]
     strategy: Option<String>,
 
-    /// Run only the suite with exactly this name: lin-kv without lin-kv-partition
+    /// Match the name exactly. For example, lin-kv then does not also select lin-kv-partition
     #[arg(long, requires = "name")]
     exact: bool,
 
@@ -199,7 +200,7 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
         node_args.extend(["--strategy".to_owned(), step.clone()]);
     }
     let mut suites = selected_suites(options)?;
-    // Suites from a file are used as written.
+    // Only built-in suites are adapted to the program under test. Suites from a file are used as written.
     if options.file.is_none() {
         suites = Suite::adapt(
             suites,
@@ -214,7 +215,9 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
     let directory = bin_dir(options)?;
     let featured_index = suites::featured(&suites);
     let build_task = |(index, suite): (usize, Suite)| {
-        // Storing a run costs more than simulating it, and people rarely open the reports of our own solution.
+        // Storing a run costs more than simulating it, and people rarely open the reports of our own solution. For that
+        // solution, store a passing run only if `--json` is set, or for the featured suite, whose report is linked
+        // below the table.
         let needs_no_report =
             suite.is_our_solution && options.json.is_none() && index != featured_index;
         let storage = match options.repeat {
@@ -238,7 +241,8 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
 fn selected_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
     let name = options.name.as_deref();
     let mut suites = match &options.file {
-        // An empty name matches nothing, and the resulting error lists the available suites.
+        // If no name was given, look up the empty name. It matches nothing, and the resulting error lists the available
+        // suites.
         None => Suite::named(name.unwrap_or_default())?,
         Some(file) => {
             let error_context = || format!("the suites of {}", file.display());
@@ -314,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn one_file_solution_is_bundled_and_uses_its_own_arguments() {
+    fn simple_strategy_counts_as_our_solution_and_replaces_suite_arguments() {
         let one_file = tasks_of("3e --strategy simple").remove(0).suite;
         assert_eq!(one_file.args, ONE_FILE_ARGS);
         assert!(one_file.is_our_solution);

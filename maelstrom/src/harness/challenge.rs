@@ -15,7 +15,8 @@ pub struct Challenge {
 }
 
 impl Challenge {
-    /// Returns the official tests with the given options applied, or a single search task for `--swarm`.
+    /// Returns the official tests with `overrides` applied. With `--swarm`, returns a single task instead: a search for
+    /// bugs in which each seed chooses the cluster, the load and the faults.
     ///
     /// # Errors
     ///
@@ -66,7 +67,8 @@ impl Challenge {
         for (is_set, name, advice) in conflicts {
             ensure!(!is_set, "{name} cannot be used with a swarm: {advice}");
         }
-        // The last part of a challenge has the strictest requirements.
+        // If several parts of a challenge are selected, such as 3a to 3e, use the last one. It has the strictest
+        // requirements.
         let task = tasks.remove(tasks.len() - 1);
         ensure!(
             tasks.iter().all(|other| other.suite.bin == task.suite.bin),

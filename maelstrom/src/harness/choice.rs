@@ -1,4 +1,5 @@
-//! Decides whether tasks run in simulation, in real time, or on Maelstrom.
+//! Decides whether tasks run in simulation, in real time, or on Maelstrom. Each of these three is a *harness*, and is
+//! identified by a [`Bench`] value.
 
 use anyhow::{Context, Result, bail};
 use eddy_bench::host::SupervisedHost;
@@ -18,8 +19,9 @@ pub struct Request {
     pub benches: Vec<Bench>,
     /// The maximum number of concurrent runs, if the user set one.
     pub jobs: Option<u64>,
-    /// Whether the command may take minutes. If so, it defaults to Maelstrom if the user has set it up. If not, it
-    /// aborts a simulated run that far exceeds Fly.io's message limit, because such runs are the slowest.
+    /// Whether the command may take minutes. If true, Maelstrom is the default harness, provided that the user has set
+    /// it up. If false, the command aborts a simulated run that far exceeds Fly.io's message limit, because such runs
+    /// are the slowest.
     pub is_thorough: bool,
     /// Whether to hide the progress bar.
     pub is_quiet: bool,
@@ -37,7 +39,7 @@ pub struct Harness {
 
 impl Harness {
     /// Chooses the harness for each task. The order of preference is the user's choice, Maelstrom if it is set up and
-    /// preferred, simulation if this machine supports it, and finally real time.
+    /// `request.is_thorough` is true, simulation if this machine supports it, and finally real time.
     ///
     /// # Errors
     ///
@@ -140,7 +142,8 @@ fn requested_benches(tasks: &[Task], request: &Request) -> Result<Vec<Bench>> {
     Ok(vec![Bench::Simulated])
 }
 
-/// Returns the Maelstrom that runs the tasks by default, or else the reason why Eddy runs them.
+/// Decides whether Maelstrom is the default harness. The inner result is either the Maelstrom installation, or the
+/// reason why Eddy runs the tasks instead. The outer error means that Maelstrom is configured but unusable.
 fn default_maelstrom(tasks: &[Task], request: &Request) -> Result<Result<Maelstrom, String>> {
     let prefer_eddy = |reason: &str| Ok(Err(reason.to_owned()));
     if !request.is_thorough || tasks.iter().any(|task| task.config.swarm) {
@@ -205,7 +208,7 @@ fn workloads(tasks: &[Task]) -> impl Iterator<Item = &str> {
     tasks.iter().map(|task| task.config.workload())
 }
 
-/// Returns why Maelstrom cannot run a task.
+/// Returns why Maelstrom cannot run a task, or `None` if it can.
 fn unsupported_reason(task: &Task) -> Option<String> {
     maelstrom::unsupported_feature(&task.config)
         .or_else(|| maelstrom::unsupported_option(&task.config))

@@ -1,4 +1,6 @@
-//! Defines jobs. A job is a task that has been assigned a harness and a list of seeds.
+//! Defines jobs. A job is a task (a suite and a program to test) that has been assigned a list of seeds and a harness:
+//! Eddy in simulation, Eddy in real time, or Maelstrom. A *swarm* is a search for bugs in which each seed chooses the
+//! cluster, the load and the faults.
 
 use std::time::Duration;
 
@@ -22,7 +24,8 @@ use crate::workload::Settings;
 /// metrics.
 const ABORT_MSGS_PER_OP: f64 = 100.0;
 
-/// The time after which a simulated swarm stops starting new runs, unless the user specifies the seeds.
+/// The time after which a simulated swarm stops starting new runs. There is no time limit if the user specifies the
+/// seeds.
 const SIMULATED_SWARM_TIME_LIMIT: Duration = Duration::from_secs(60);
 
 /// The equivalent of [`SIMULATED_SWARM_TIME_LIMIT`] for a real-time swarm. The longest runs take another 30 s, so the
@@ -72,15 +75,16 @@ impl Job {
         };
         let mut spec = config.resolve(workbench).map_err(with_suite_name)?;
         spec.official = spec.challenges();
-        // With other options, such as a lower rate, high msgs/op does not imply flooding.
+        // Limit the messages only in an official test. With other options, such as a lower rate, high msgs/op does not
+        // imply flooding.
         let is_official = !spec.official.is_empty();
         if !request.is_thorough && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
         }
-        // Use several seeds only when looking for bugs. Custom suites and built-in suites other than the challenges
-        // only measure performance. The bundled solutions are tested with many seeds elsewhere, so one seed is enough
-        // for them unless there are faults.
+        // Use several seeds only when looking for bugs, that is, for a challenge, or if the suite's performance goals
+        // are waived. Other suites only measure performance. The bundled solutions are tested with many seeds
+        // elsewhere, so they get several seeds here only if the test has faults.
         let needs_several_seeds = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
             && !(suite.is_our_solution && spec.config.faults().is_empty());
         let (default_count, first_seed) = match (purpose, spec.config.seed) {
@@ -182,7 +186,7 @@ impl Job {
         Some(result)
     }
 
-    /// Replays a simulated run in order to store it, unless it is already stored.
+    /// Replays a simulated run in order to store it. Does nothing if the run is already stored or was not simulated.
     pub(super) fn store_run(&self, run: &mut RunResult) {
         if let (Bench::Simulated, Some(seed), None) =
             (self.bench, run.seed.map(Seed), &run.directory)
@@ -191,8 +195,9 @@ impl Job {
         }
     }
 
-    /// Appends the result of a shard to the file named by `EDDY_RESULTS`. An incomplete shard writes nothing, so that
-    /// the merge step reports the shard as missing.
+    /// If the seeds are split into shards that run on different machines, appends this shard's result to the file named
+    /// by `EDDY_RESULTS`. An incomplete shard writes nothing, so that it is reported as missing when the results of all
+    /// shards are merged.
     pub(super) fn record_shard_result(&self, result: &SuiteResult) -> Result<()> {
         let Some(shard) = self.seeds.shard.filter(|_| !result.is_incomplete()) else {
             return Ok(());
@@ -229,8 +234,8 @@ impl Job {
             && !self.spec.challenges().iter().any(is_same_challenge)
     }
 
-    /// Returns whether two jobs differ only in their targets, as challenges 3d and 3e do. Such jobs can share their
-    /// runs.
+    /// Returns whether two jobs differ only in the targets for their metrics, as challenges 3d and 3e do. Such jobs can
+    /// share their runs.
     pub fn has_same_runs(&self, other: &Job) -> bool {
         self.bench == other.bench
             && self.seeds == other.seeds
@@ -277,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn explicit_seeds_are_never_skipped() {
+    fn seed_counts_skip_some_seeds_but_explicit_seeds_all_run() {
         let seeds = |options| seeds("3c", options, None).unwrap();
         assert_eq!(seeds(""), [1, 2, 6, 7, 8, 9, 10, 11, 12, 18]);
         assert_eq!(seeds("--seeds 3"), [1, 2, 6]);

@@ -143,7 +143,8 @@ impl Maelstrom {
     }
 }
 
-/// Returns the output after the test's progress log. The log is skipped because it may quote a node's exceptions.
+/// Returns the part of Maelstrom's output after its last `INFO` log line. The log is skipped because it may quote a
+/// node's exceptions, which could be mistaken for a failure of Maelstrom.
 fn output_after_last_log_line(output: &str) -> &str {
     let last = output
         .rfind("\nINFO [")

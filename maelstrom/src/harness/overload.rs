@@ -1,15 +1,18 @@
 //! Detects overload by measuring how long threads wait for a core. The load average is unsuitable: it lags by a minute,
 //! and a few busy programs raise it even though mostly idle nodes are still scheduled immediately.
 
-#![expect(clippy::disallowed_methods, reason = "it measures the real machine")]
+#![expect(
+    clippy::disallowed_methods,
+    reason = "overload is measured in real time"
+)]
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The duration of one sample. The stall detector of each cluster wakes up once per sample, so much shorter samples
-/// would add load.
+/// The time that a thread sleeps in order to take one sample of the wait for a core. Each running cluster has a stall
+/// detector thread that wakes up once per sample, so much shorter samples would add load.
 const SAMPLE_DURATION: Duration = Duration::from_millis(50);
 
 /// The number of samples per capacity check. Several are needed because a single sample often finds a free core by

@@ -65,7 +65,7 @@ impl Purpose {
         match (self, run.outcome()) {
             (_, Outcome::HarnessError(_)) => true,
             (Purpose::Assess(Storage::Everything), _) => false,
-            // Programs whose runs abort are often also the slowest to test.
+            // Stop after a run that aborted without a verdict. Such programs are often also the slowest to test.
             (Purpose::Assess(_), _) => !has_verdict,
             (Purpose::Search(_), Outcome::Bug(_)) => true,
             (Purpose::Survey, Outcome::Bug(_)) => false,
@@ -93,7 +93,7 @@ impl Purpose {
 }
 
 /// Replays a simulated run in order to store it, and adds the directory, logs and explanation to `result`. The outcome
-/// does not change, even if the store is not writable or the program is not deterministic.
+/// in `result` never changes, even if the store is not writable or the program is not deterministic.
 pub(super) fn replay_and_store(spec: &TestSpec, seed: Seed, result: &mut RunResult) {
     let stored_run = match run::run_and_store(spec, seed) {
         Err(error) if error.is::<Interrupted>() => return,

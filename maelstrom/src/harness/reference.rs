@@ -1,5 +1,6 @@
-//! Produces the reference results that ship with Eddy. The solutions are not linked into Eddy, so this module is used
-//! only by the test that generates those results.
+//! Produces the reference results that ship with Eddy, which are the metrics of this project's own solutions. Eddy
+//! cannot compute them itself, because the solutions are not linked into it. Only the test that generates those results
+//! uses this module.
 
 use std::path::Path;
 

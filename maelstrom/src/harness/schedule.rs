@@ -3,7 +3,7 @@
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "a search ends after a time, although each run is a function of its seed"
+    reason = "a search has a real-time limit, which does not affect the outcome of any seed"
 )]
 
 use std::collections::BTreeMap;
@@ -25,8 +25,8 @@ use crate::results::{Bench, RunResult, SuiteResult};
 use crate::seed::Seed;
 
 /// The real-time load that one core can handle, in operations per second on a single node. With this value, two cores
-/// can run either all broadcast suites or two tests at 1,000 ops/s, without degrading the metrics of the bundled
-/// solutions.
+/// can concurrently run either all broadcast suites, or two tests of 1,000 ops/s each, without degrading the metrics of
+/// the bundled solutions.
 const OPERATIONS_PER_CORE: f64 = 2000.0;
 
 /// The extra work per node for each operation, as a fraction of one operation. Work grows with the node count because
@@ -36,8 +36,9 @@ const WORK_PER_NODE: f64 = 0.2;
 /// The minimum fraction of a core that is reserved for a real-time run. This bounds the number of processes.
 const CORE_SHARE_MIN: f64 = 0.1;
 
-/// The startup time per node that a real-time run gets before the next run begins. Interpreters need about this long,
-/// and nodes would miss the `init` timeout if several clusters started at once.
+/// After it starts a real-time run, the scheduler waits this long for each of the run's nodes before it starts the next
+/// run. An interpreter needs about this long to start, and nodes would miss the `init` timeout if several clusters
+/// started at once.
 const STARTUP_TIME_PER_NODE: Duration = Duration::from_millis(40);
 
 /// The open-file limit is raised to accommodate this many nodes per core. macOS allows only 256 files by default.
@@ -62,8 +63,9 @@ impl Harness {
         self.run_each(|_, _| {})
     }
 
-    /// Like [`Harness::run`], but calls `on_finished` with the index and result of each task as soon as its last run
-    /// ends. Tasks start in order, except that Maelstrom tasks come last. The progress bar is hidden during the call.
+    /// Like [`Harness::run`], but calls `on_finished` with the index and result of each job as soon as its last run
+    /// ends. Jobs start in order, except that Maelstrom jobs come last. The progress bar is hidden while `on_finished`
+    /// runs.
     ///
     /// # Errors
     ///
@@ -98,8 +100,8 @@ impl Harness {
                 for seed in job.seeds() {
                     let share = core_share(job, seed, cores);
                     scheduler.wait_for_capacity(share);
-                    // The core share is only an estimate, and a swarm saturates the machine, so also measure the actual
-                    // load.
+                    // `share` is only an estimate of the cores that the run needs. A swarm (a search over many
+                    // randomized runs) saturates the machine, so also measure the actual load.
                     while job.is_real_time_swarm()
                         && !scheduler.running.is_empty()
                         && !overload::has_capacity()
@@ -153,7 +155,7 @@ impl Harness {
         Ok(results.into_values().collect())
     }
 
-    /// Groups the jobs into series, and returns the series in execution order.
+    /// Groups jobs that can share their runs into a [`Series`], and returns all series in execution order.
     fn group_into_series(&self) -> Vec<Series<'_>> {
         let mut all_series: Vec<Series<'_>> = Vec::new();
         for (job_index, job) in self.jobs.iter().enumerate() {
@@ -178,7 +180,7 @@ impl Harness {
     }
 }
 
-/// The runs of one test. Jobs that differ only in their targets share a series.
+/// The runs of one test. Jobs that differ only in the targets for their metrics share a series.
 struct Series<'a> {
     job: &'a Job,
     /// The indices in `Harness::jobs` of the jobs that share this series.
@@ -233,7 +235,8 @@ struct Scheduler<'a> {
 }
 
 impl Scheduler<'_> {
-    /// Reports that a run has started. For Maelstrom, also prints the remaining time, even without a terminal.
+    /// Reports that a run has started. `index` is the index of its series. For Maelstrom, also prints the remaining
+    /// time, even without a terminal.
     fn report_run_start(&mut self, index: usize, run_index: usize) {
         let job = self.series[index].job;
         let mut message = job.suite.name.clone();

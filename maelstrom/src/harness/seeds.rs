@@ -8,11 +8,13 @@ use crate::seed::Seed;
 use crate::simulation::Shard;
 use crate::spec::{Seeds, TestSpec};
 
-/// The number of seeds to probe. If none of them exercises partitions, the test's options are assumed to make that
-/// impossible, and no seed is skipped. In the official tests, at least one seed in five exercises them.
+/// The number of seeds to probe before deciding whether to skip weak seeds. A seed is *weak* if it does not exercise
+/// partitions, because the network is almost never or almost always partitioned. If all probed seeds are weak, the
+/// test's options are assumed to be the cause, and no seed is skipped. In the official tests, at least one seed in five
+/// exercises partitions.
 const SEEDS_TO_PROBE: u64 = 100;
 
-/// The seeds that this machine runs.
+/// The seeds that this machine runs. With `EDDY_SHARD`, the seeds of a test are split into shards, one per machine.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SeedList {
     /// The seeds of all shards, before any are skipped.
@@ -25,8 +27,8 @@ pub struct SeedList {
 }
 
 impl SeedList {
-    /// Returns the seeds for a test. If the test specifies no seeds, the number of seeds is `default_count`. Unless the
-    /// test specifies a range, the seeds start at `first_seed`, which defaults to 1.
+    /// Returns the seeds for a test. If the test specifies no seeds, the number of seeds is `default_count`. If the
+    /// test specifies a range, that range is used. Otherwise, the seeds start at `first_seed`, which defaults to 1.
     ///
     /// # Errors
     ///

@@ -1,4 +1,5 @@
-//! The search strategies of `eddy test 3c --swarm`. Successive seeds cycle through the strategies.
+//! The search strategies of `eddy test 3c --swarm`. A swarm is a search for bugs in which each seed chooses the
+//! cluster, the load and the faults. Successive seeds cycle through the strategies.
 //!
 //! Each strategy is a set of options for `eddy test -w NAME --swarm`, so every run has an ordinary replay command.
 
@@ -19,7 +20,7 @@ use crate::spec::{RunPlan, TestConfig, TestSpec};
 use crate::suite::{Requirements, Strategy};
 
 /// Every seed that is a multiple of this number runs with `--preempt`, as does every seed of the high-load strategy.
-/// Preemption makes a run about twice as slow.
+/// Preemption pauses a node's threads to expose races, and makes a run about twice as slow.
 const PREEMPTION_SEED_INTERVAL: u64 = 4;
 
 /// The tests that a swarm uses to search one program for bugs.
@@ -46,7 +47,8 @@ impl Task {
         mut overrides: TestConfig,
         workbench: &Workbench,
     ) -> Result<Task> {
-        // Some faults exist only in simulation. `Job::new` validates the faults again once the harness is chosen.
+        // Resolve the options as if the run were simulated, because some faults exist only in simulation. `Job::new`
+        // validates the faults again once the harness is chosen.
         let force_simulation = TestConfig {
             simulate: true,
             ..TestConfig::default()
@@ -80,7 +82,7 @@ impl Task {
             swarm: false,
             ..requirements.config(Strategy::NoFaults).over(overrides)
         })?;
-        // Limits on latency and messages hold only with the official options.
+        // Drop the suite's limits on latency and messages, because they apply only with the official options.
         self.suite.limits.clear();
         self.config = TestConfig {
             simulate,
@@ -118,9 +120,9 @@ impl Strategies {
         (strategy, spec)
     }
 
-    /// Performs the run for `seed`. Faults can keep correct nodes from answering, so a run without a verdict is only
-    /// inconclusive. Such a run is repeated without faults. If the fault-free run also fails, the program is broken,
-    /// and that run is returned instead.
+    /// Performs the run for `seed`. Faults can keep correct nodes from answering, so an inconclusive run does not prove
+    /// a bug. Such a run is repeated without faults. If the fault-free run also fails, the program is broken, and that
+    /// run is returned instead.
     pub(super) fn perform(&self, spec: &TestSpec, seed: Seed) -> Result<RunResult> {
         let result = self.run(spec, seed)?;
         if result.is_discarded() || !matches!(result.outcome(), Outcome::Inconclusive(_)) {

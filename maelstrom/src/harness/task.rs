@@ -13,7 +13,7 @@ use crate::suite::Suite;
 /// A suite together with the program under test.
 #[derive(Clone, Debug)]
 pub struct Task {
-    /// The suite, which provides the name and the targets.
+    /// The suite, which provides the test's name and the targets for its metrics.
     pub suite: Suite,
     /// The test configuration.
     pub config: TestConfig,

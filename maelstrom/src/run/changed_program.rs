@@ -25,7 +25,7 @@ const RECENT_RUNS_TO_SEARCH: usize = 200;
 
 /// Checks whether a seed that failed with the previous build now passes by luck. If the seed passes, prints a notice
 /// and retries the same requests and faults with different random numbers for the nodes. Returns the first variation
-/// that fails.
+/// that fails. Returns `None` if all variations pass, or if no check is needed.
 ///
 /// # Errors
 ///

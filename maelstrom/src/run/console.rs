@@ -54,7 +54,8 @@ pub fn format_conclusion(results: &Results) -> String {
 pub struct Console {
     /// `None` once the log is closed.
     log: Option<Result<LineStream<String>>>,
-    /// The total size of the messages submitted to the log, including any beyond its limit.
+    /// The total size of the messages submitted to the log, including any that were dropped because the log reached its
+    /// size limit.
     logged_bytes: Cell<usize>,
     bar: Option<ProgressBar>,
     /// The elapsed time that the progress bar currently shows, in seconds.
@@ -85,7 +86,7 @@ impl Console {
         }
     }
 
-    /// Writes a line to the console and the log.
+    /// Writes a line to the log, and also to the console if the verbosity is `Verbosity::Log`.
     pub fn info(&mut self, text: &str) {
         self.emit("INFO", text, self.verbosity == Verbosity::Log);
     }

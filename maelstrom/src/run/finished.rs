@@ -26,7 +26,7 @@ pub struct Finished {
     pub record: RunRecord,
     /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
-    /// The result of the recovery check, if there is one.
+    /// The result of checking whether the cluster recovers after the run, if that check was performed.
     pub recovery: Option<Recovery>,
     /// An error message for each file that could not be written.
     pub write_errors: Vec<String>,
@@ -61,7 +61,7 @@ impl Finished {
         }
     }
 
-    /// Writes the results.
+    /// Writes the result files, and records any errors in `write_errors`.
     fn write_results(&mut self, directory: &RunDirectory) {
         let json = self.to_json();
         let write_errors = directory.write_results(&self.results, &json);
@@ -70,7 +70,7 @@ impl Finished {
 }
 
 /// A run whose verdict is known and stored. The files that are slow to write for a large run are still pending: the
-/// other history formats and the report pages.
+/// history in formats other than EDN, and the report pages.
 pub struct CheckedRun {
     pub(super) finished: Finished,
     pub(super) directory: RunDirectory,

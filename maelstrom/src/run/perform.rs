@@ -23,7 +23,7 @@ use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 pub struct LiveSession<'a> {
     /// The server that shows the run.
     pub live: &'a Live,
-    /// The source of the users' commands.
+    /// The source of the commands that users send to the cluster, such as faults to inject.
     pub commands: Person,
     /// Set if this run resumes an earlier run. Holds the recorded events up to the resume point, and the shell command
     /// that resumes from the same point.
@@ -71,7 +71,7 @@ pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Fini
 /// operations and the messages. A failure to write a file does not affect the verdict; see [`Finished::write_errors`].
 ///
 /// Ctrl-C and SIGTERM end the run, and the history so far is checked. The first signal does not stop the analysis. A
-/// second signal ends this process and prints an unknown verdict in the `output` format.
+/// second signal prints an unknown verdict in the `output` format and ends this process.
 ///
 /// # Errors
 ///
@@ -97,7 +97,8 @@ pub fn run_and_check(
         housekeeping::create_run(spec.workload.name()).context("cannot store the run")?;
     let mut replay_spec = spec.clone();
     if session.is_some() || spec.commands.is_some() && spec.config.schedule.is_none() {
-        // The replay command uses the recorded commands as its schedule.
+        // The run records its timed commands, such as injected faults, in a file. Make the shell command that replays
+        // the run pass this file as `--schedule`.
         replay_spec.config.schedule = Some(directory.file(SCHEDULE_FILE));
     }
     let run = RunPlan::new(&replay_spec, seed).map_err(anyhow::Error::msg)?;
@@ -257,7 +258,7 @@ fn write_aborted_run_files(
     outcome: &Outcome,
     failure: &anyhow::Error,
 ) {
-    // The disk may be full. The failure is what matters, and it is printed in any case.
+    // Ignore write errors, such as a full disk. The run's failure matters more, and it is printed in any case.
     let _ = directory.write_failure(&format!("{failure:#}"));
     let summary = RunSummary {
         journal: Some(&outcome.journal),

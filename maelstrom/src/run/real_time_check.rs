@@ -18,8 +18,8 @@ const TIME_LIMIT: Duration = Duration::from_secs(3);
 /// If the run crashed or stalled, checks with a short test whether the failure occurs only in simulation. If so,
 /// returns an explanation for the user.
 ///
-/// A single real-time run could also pass because a real bug is rare. The short test must therefore first fail in
-/// simulation with two seeds.
+/// A single real-time run could also pass because a real bug is rare. To rule that out, the short test is first
+/// simulated with two seeds, and must fail with both.
 pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult) -> Option<String> {
     let has_stalled = result.verdict() != Some(Verdict::Valid)
         && result.warning(WarningKind::SilentNode).is_some();

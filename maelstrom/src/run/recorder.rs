@@ -83,7 +83,7 @@ impl Recorder {
         self.messages.as_mut().ok()?.take()
     }
 
-    /// Closes the files, and returns the console.
+    /// Closes the files, appends any errors to `write_errors`, and returns the console.
     pub fn finish(self, write_errors: &mut Vec<String>) -> Console {
         let results = [
             Some(self.history.and_then(LineStream::finish)),

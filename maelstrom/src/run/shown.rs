@@ -69,7 +69,8 @@ fn warn_if_simulator_is_at_fault(spec: &TestSpec, seed: Seed, result: &RunResult
     }
 }
 
-/// Writes the files of a run and prints its results. With `--shrink`, prints the smallest failing run instead.
+/// Writes the files of a run and prints its results. With `--shrink`, an invalid run is first reduced to the smallest
+/// run that still fails, and that run's results are printed instead.
 fn finish_run(
     spec: &TestSpec,
     seed: Seed,

@@ -22,11 +22,11 @@ const LINES_MAX: usize = 25;
 /// The maximum length of an explanation line, in characters. The report page has the full text.
 const LINE_CHARS_MAX: usize = 600;
 
-/// The prefix of the line that reports a bug if the verdict does not reflect that bug.
+/// The prefix of a line that is printed when a warning proves a bug but the verdict is not `Invalid`.
 const NOT_SOLVED_PREFIX: &str = "NOT SOLVED";
 
-/// The maximum number of adversary moves (faults that the adversary injected) in a summary. The report page has all of
-/// them.
+/// The maximum number of adversary moves in a summary. The adversary is a nemesis that watches the run to choose its
+/// faults, and a move is one such fault. The report page has all of the moves.
 const MOVES_MAX: usize = 7;
 
 /// The maximum number of warnings in a summary.
@@ -60,8 +60,9 @@ impl Finished {
 }
 
 impl CheckedRun {
-    /// Prints the results of the run and writes its files. A summary is printed first, because writing a large run
-    /// takes a while. The other output formats are printed last, because they include data that is added while writing.
+    /// Prints the results of the run and writes its files. A summary is printed before the files are written, because
+    /// writing a large run takes a while. The other output formats are printed afterward, because they include data
+    /// that is added while writing.
     pub fn print_and_write_files(self, output: Output) -> Finished {
         if output != Output::Summary {
             let finished = self.write_files();
@@ -254,8 +255,9 @@ impl Summary<'_> {
             text += &format!("; stable latency {median} ms median, {max} ms max");
         }
         for metric in self.results.workload().figures() {
-            // Omit the stable latency bounds, which only reflect how far apart the reads are. The final reads come
-            // after the recovery period, so the bounds look alarmingly high. The report page still shows them.
+            // Omit the upper bounds on the stable latency (the time until a value is visible to all later reads). They
+            // only reflect how far apart the reads are. The final reads come after the recovery period, so the bounds
+            // look alarmingly high. The report page still shows them.
             let is_bound = metric.name.starts_with("stable-latency-bound");
             if let Some(value) = metric.value.filter(|_| !is_bound) {
                 text += &format!("; {} {}", metric.name, rounded(value));

@@ -9,7 +9,8 @@ use crate::spec::Output;
 use eddy_bench::host::Interrupts;
 
 /// Stores an unknown verdict, with instructions for checking the run later. `is_interrupted` is true if the run itself
-/// was interrupted, and false if only its analysis was. Returns the content of `results.json` and the reason.
+/// was interrupted, and false if only its analysis was. Returns the content of `results.json`, and the message that
+/// explains the unknown verdict.
 pub fn write_unknown_verdict(
     run: &RunDirectory,
     record: &RunRecord,
@@ -35,7 +36,7 @@ pub fn install_exit_hook(
     let (run, record) = (run.reopen(), record.clone());
     interrupts.set_exit_hook(move || {
         let (json, reason) = write_unknown_verdict(&run, &record, is_interrupted);
-        // Ignore any warnings, because the process is about to exit.
+        // Ignore any warnings about updating the `latest` links, because the process is about to exit.
         run.link_latest();
         print(&match output {
             Output::Json => format!("{json:#}"),

@@ -134,7 +134,7 @@ pub fn workload_option_values(
 ) -> BTreeMap<String, String> {
     let names = all_options(workloads).into_keys();
     let values = names.filter_map(|name| {
-        // Some commands have no such options.
+        // Use `try_get_one`, because some commands do not define the workload options.
         let value = matches.try_get_one::<String>(&name).ok()??.clone();
         Some((name, value))
     });

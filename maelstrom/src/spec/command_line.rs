@@ -17,7 +17,7 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
         seed: Some(seed.0),
         ..spec.canonical_config()
     };
-    // A swarm is simulated by default, so a real-time swarm needs an explicit `--bench`.
+    // `--swarm` implies simulation by default, so a real-time run with `--swarm` needs an explicit `--bench`.
     let bench_option = if config.swarm && !config.simulate {
         "--bench eddy "
     } else {
@@ -44,7 +44,7 @@ pub fn this_program() -> String {
 fn display_name_for(path: &str) -> String {
     match Path::new(path).file_name() {
         Some(name) if name != "eddy" => quoted(path),
-        // Like all of Eddy's output, assume that `eddy` is on the PATH.
+        // Assume that `eddy` is on the PATH, as all other commands that Eddy prints do.
         _ => "eddy".to_owned(),
     }
 }
@@ -152,7 +152,7 @@ impl TestSpec {
             latency: config.latency.filter(|latency| *latency > 0),
             latency_dist: non_default(Distribution::Constant, self.latency.distribution()),
             nemesis_interval: non_default(DEFAULT_NEMESIS_INTERVAL, config.nemesis_interval()),
-            // In a swarm, an empty list means no faults, but omitting `--nemesis` means all faults.
+            // With `--swarm`, an empty list means no faults, but omitting `--nemesis` means all faults.
             nemesis: config
                 .nemesis
                 .filter(|list| config.swarm || !list.is_empty()),

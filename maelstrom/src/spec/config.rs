@@ -1,4 +1,5 @@
-//! The configuration of a test. Flags, suites and swarms all produce a `TestConfig`.
+//! The configuration of a test. Command-line flags, suites and the search strategies of `--swarm` all produce a
+//! `TestConfig`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -263,8 +264,8 @@ impl TestConfig {
         self.nemesis_interval.unwrap_or(DEFAULT_NEMESIS_INTERVAL)
     }
 
-    /// Returns the adversary if `--nemesis` includes it. If the list also includes `kill`, the adversary is responsible
-    /// for killing nodes.
+    /// Returns the adversary if `--nemesis` includes it. The adversary is a nemesis that watches the run to choose its
+    /// faults. If `--nemesis` also includes `kill`, the adversary decides when to kill nodes.
     pub fn adversary(&self) -> Option<Adversary> {
         let adversary = self.has_fault(Adversary::NAME).then(Adversary::new)?;
         Some(if self.has_fault(KILL_FAULT) {

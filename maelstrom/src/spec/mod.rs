@@ -172,7 +172,8 @@ impl TestConfig {
         Ok(spec)
     }
 
-    /// Checks that the adversary, if there is one, can send requests to every node.
+    /// Checks that the adversary, if there is one, has a client for every node. The adversary is a nemesis that watches
+    /// the run to choose its faults, and it sends requests of its own.
     fn check_adversary(&self, settings: &Settings) -> Result<(), String> {
         let (clients, nodes) = (settings.concurrency, settings.nodes.len());
         if self.adversary().is_some() && clients < nodes {

@@ -19,7 +19,7 @@ const UNCONSTRAINED_OPTION: &str = "topology";
 pub struct OfficialTest {
     /// The suite.
     pub suite: Suite,
-    /// The suite's options.
+    /// The suite's options, in the form in which they are compared with those of a run.
     pub conditions: Conditions,
 }
 
@@ -75,7 +75,7 @@ impl TestSpec {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Conditions {
     node_count: usize,
-    /// The remaining options. Irrelevant fields are reset to their defaults.
+    /// The remaining options. Fields that must not affect the comparison, such as the seed, have their default values.
     record: RunRecord,
 }
 

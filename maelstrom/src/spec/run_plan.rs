@@ -1,5 +1,6 @@
 //! Plans one run of a test by applying a seed and an optional [`Reduction`] to the test's options. A reduction
-//! describes the smaller run that shrinking found.
+//! describes a smaller version of a failing run, as found by `--shrink`. In a *swarm* (`--swarm`), the seed also
+//! chooses the cluster, the load and the faults.
 //!
 //! Stored runs and in-memory runs both start from [`RunPlan::runner_plan`], so they behave identically.
 
@@ -139,7 +140,8 @@ impl RunPlan<'_> {
     }
 
     /// Checks that a pinned operation (an operation with a fixed time and client thread) is valid for the workload.
-    /// Clients panic on values that the generator never produces.
+    /// This is needed because a reduction comes from the command line, and clients panic on values that the workload's
+    /// generator never produces.
     fn validate_pinned_operation(&self, operation: &PinnedOperation) -> Result<(), String> {
         let (workload, invocation) = (&self.test.workload, operation.invocation());
         let invoke = AssertUnwindSafe(|| workload.client(&self.settings).invoke(&invocation));
@@ -167,7 +169,8 @@ impl RunPlan<'_> {
                 .clone()
                 .map(|commands| Box::new(commands) as _),
             services: config.services(),
-            // Skip the recovery check when shrinking, which performs hundreds of runs and needs only the verdict.
+            // The recovery check tests whether the cluster converges after the run. Skip it when shrinking, which
+            // performs hundreds of runs and needs only the verdict.
             checks_convergence: config.shrunk.is_none(),
             // In a swarm, a run passes even if some values become visible late, as long as none is lost.
             awaits_late_values: self.swarm_sample.is_some(),
@@ -254,8 +257,8 @@ impl RunPlan<'_> {
         }
     }
 
-    /// Returns the fault schedules. If a swarm cannot sample one of the requested faults, that fault is injected in
-    /// every run.
+    /// Returns the fault schedules. A swarm samples only the faults in `FaultKind`. Any other fault on a timer that the
+    /// user requested is injected in every run of the swarm.
     fn schedules(&self) -> Vec<Schedule> {
         let TestSpec { config, faults, .. } = self.test;
         let mut timed_names = config.timed_faults();

@@ -5,8 +5,9 @@ use super::TestSpec;
 use crate::simulation::{FaultKind, Swarm};
 use crate::workload::Settings;
 
-/// The fraction of a swarm's seeds that use the adversary, if `--nemesis` lists random network faults as well as the
-/// adversary.
+/// The fraction of a swarm's seeds that use the adversary, a nemesis that watches the run to choose its faults. This
+/// fraction applies if `--nemesis` lists random network faults as well as the adversary. Without such faults, every
+/// seed uses the adversary.
 const ADVERSARY_SEED_FRACTION: f64 = 0.5;
 
 impl TestSpec {

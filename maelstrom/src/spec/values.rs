@@ -30,7 +30,8 @@ impl fmt::Display for Concurrency {
     }
 }
 
-/// The value of `--nemesis`. The alias keeps clap from treating the list as a repeated option.
+/// The value of `--nemesis`. This is a type alias because clap would treat a field that is declared as `Vec` as a
+/// repeated option.
 pub type FaultNames = Vec<String>;
 
 pub fn parse_faults(text: &str) -> Result<FaultNames, String> {

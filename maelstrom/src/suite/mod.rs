@@ -1,4 +1,5 @@
-//! Defines suites. A suite combines the options of a test with targets for its metrics.
+//! Defines suites. A suite combines the options of a test with targets for its metrics. A target is either a *limit*,
+//! which Fly.io sets, or a *goal*, which the suite's author sets (`ours` in the example below).
 //!
 //! A suite runs on Eddy, on Maelstrom or on both, with the same program and the same options. The built-in suites are
 //! the challenges with their official options. Users can write their own suites in the same format:
@@ -55,7 +56,8 @@ pub struct Suite {
     /// How a missed goal is treated.
     #[serde(skip)]
     pub goal_use: GoalUse,
-    /// Whether the program is one of the solutions that ship with Eddy (either the hardened or the one-file version).
+    /// Whether the program is one of the solutions that ship with Eddy (either the final solution or the simple
+    /// one-file version).
     #[serde(skip)]
     pub is_our_solution: bool,
 }
@@ -199,7 +201,8 @@ impl Suite {
     }
 
     /// Filters built-in suites for a program other than our final solution. Keeps only the official tests if there are
-    /// any. Otherwise, drops the suites that merely pass different arguments to our solution.
+    /// any. Otherwise, keeps only the suites without node arguments, because such arguments are specific to our
+    /// solution. If every suite has arguments, keeps them all.
     pub fn for_any_program(mut suites: Vec<Suite>) -> Vec<Suite> {
         if suites.iter().any(|suite| suite.challenge.is_some()) {
             suites.retain(|suite| suite.challenge.is_some());

@@ -6,7 +6,8 @@ use anyhow::{Context, Result};
 
 use super::{GoalUse, Suite};
 
-/// The node options that select a lesson step. Each bundled solution contains the code for every step of its lesson.
+/// The node options that select a lesson step. A lesson improves its solution in steps, and each solution that ships
+/// with Eddy contains the code for every step.
 const STEP_OPTIONS: [&str; 2] = ["--strategy", "--policy"];
 
 /// The node arguments that select the bundled one-file solution.

@@ -1,4 +1,5 @@
-//! The strategies that `eddy test NAME --swarm` uses to search a solution for bugs.
+//! The strategies that `eddy test NAME --swarm` uses to search a solution for bugs. A swarm consists of many short
+//! runs, in each of which the seed chooses the cluster and the faults.
 
 use super::Suite;
 use crate::nemesis::Adversary;
@@ -15,9 +16,11 @@ const SLOW_NETWORK_FAULT: &str = "delay";
 /// A way of searching for bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Strategy {
-    /// Finds bugs that require a specific sequence of events.
+    /// Uses the adversary, a nemesis that watches the run to choose its faults. Finds bugs that require a specific
+    /// sequence of events.
     Adversary,
-    /// Finds shallow bugs sooner, and uses all of the workload's operations.
+    /// Injects faults at random. Finds shallow bugs sooner than the adversary does, and uses all of the workload's
+    /// operations.
     RandomFaults,
     /// Finds races between concurrent requests within a node.
     HighLoad,
@@ -38,6 +41,7 @@ impl Strategy {
 
 /// The cluster size and the faults that a solution must handle.
 pub struct Requirements {
+    /// The maximum cluster size, request rate and run duration that the workload specifies for a swarm.
     pub scale: Scale,
     /// The number of nodes in the suite.
     pub nodes: usize,
@@ -52,7 +56,7 @@ impl Requirements {
     pub fn rotation(&self) -> &'static [Strategy] {
         use Strategy::{Adversary as A, HighLoad as H, RandomFaults as R};
         let scale = self.scale;
-        // The lengths are odd so that every strategy gets both odd and even seeds.
+        // Each sequence has an odd length, so that every strategy gets both odd and even seeds.
         match (self.nodes, self.loses_messages(), scale.has_leader) {
             (1, ..) if self.faults.is_empty() => &[H],
             (1, ..) | (_, false, _) => &[R, H, R],
@@ -85,7 +89,7 @@ impl Requirements {
             rate: Some(rate.into()),
             time_limit: Some(seconds.into()),
             nemesis: Some(
-                self.faults_of(strategy)
+                self.fault_names(strategy)
                     .into_iter()
                     .map(str::to_owned)
                     .collect(),
@@ -114,7 +118,7 @@ impl Requirements {
         }
     }
 
-    fn faults_of(&self, strategy: Strategy) -> Vec<&str> {
+    fn fault_names(&self, strategy: Strategy) -> Vec<&str> {
         let strategy_faults: &[&str] = match strategy {
             Strategy::HighLoad | Strategy::NoFaults => return Vec::new(),
             Strategy::Adversary => &[Adversary::NAME],

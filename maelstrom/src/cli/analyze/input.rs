@@ -26,6 +26,7 @@ pub(super) struct Input {
     pub path: PathBuf,
     /// The run, if `path` is a run directory.
     pub run: Option<RunDirectory>,
+    /// The run's parameters from its `test.json`, if there is one.
     pub record: Option<RunRecord>,
     pub workload: AnyWorkload,
     pub settings: Settings,
@@ -51,7 +52,7 @@ impl Input {
                 directory_of(&path).display()
             ));
         }
-        // A history file may be in a run directory, next to the run's record.
+        // A history file may be in a run directory, next to the run's record (`test.json`).
         let parent_run = || RunDirectory::open(directory_of(&path));
         let parent_run = name.starts_with("history.").then(parent_run);
         let source = run.as_ref().or(parent_run.as_ref());
@@ -94,7 +95,8 @@ impl Input {
         })
     }
 
-    /// Returns the run's stored warnings, plus any warnings of other kinds that can be derived from the history.
+    /// Returns the run's stored warnings, plus the warnings that are derived from the history. A derived warning is
+    /// omitted if a stored warning has the same kind.
     pub fn warnings(&self, history: &History) -> Vec<Warning> {
         let stored_warnings = self
             .run
@@ -172,7 +174,8 @@ fn workload_of_directory(path: &Path, workbench: &Workbench) -> Option<AnyWorklo
     names.find_map(|name| workbench.workloads.find(name.to_str()?).ok())
 }
 
-/// Returns the workload from the options, the run's record or the directory name, in that order.
+/// Returns the workload from the options, the run's record or the directory name, in that order. Returns an error if
+/// the options contradict the record.
 fn resolve_workload(
     options: &AnalyzeOptions,
     path: &Path,

@@ -101,7 +101,7 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .as_deref()
         .map(RunDirectory::at)
         .transpose()?;
-    // The explanation comes from the run's own messages, if it has any.
+    // If the input is a run directory with a message log, use those messages to explain the anomalies.
     let source_dir = directory.unwrap_or(Path::new(""));
     let (messages, mut problems) = report::explain(source_dir, &history, None, Some(&mut results));
     if let Some(report_dir) = &report_dir {

@@ -1,4 +1,5 @@
-//! The `eddy check` options that describe the input format.
+//! The `eddy check` options that describe the input format. A [`Dialect`] maps the field names and other words of a
+//! history to their meanings.
 
 use std::path::Path;
 
@@ -159,7 +160,8 @@ impl FormatOptions {
         }
     }
 
-    /// Returns the format options that depend on the model. The other format options are applied through a [`Dialect`].
+    /// Returns the format options that the checker applies, because they depend on the model. The `read` method applies
+    /// the other format options while it parses the file.
     pub fn checker_options(&self) -> Options<'static> {
         let mut options = Options::default();
         options.keys = self.keys.map(|keys| match keys {

@@ -37,6 +37,7 @@ pub(super) fn run(options: &CheckOptions) -> Result<u8> {
     Ok(verdicts.flatten().max().unwrap_or_default().exit_code())
 }
 
+/// Prints, for each file, the command-line options that select its inferred input format (its dialect).
 fn print_dialects(options: &CheckOptions) -> Result<u8> {
     for file in &options.files {
         let transcript = options.format.read(file)?;

@@ -2,7 +2,7 @@
 
 #![allow(
     clippy::disallowed_methods,
-    reason = "a time limit is one in real time"
+    reason = "`--timeout` is measured in real time"
 )]
 
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
@@ -24,7 +24,8 @@ const STACK_BYTES: usize = 64 << 20;
 enum Report {
     /// The verdict for one key of the current history.
     Key(String, Verdict),
-    /// No anomaly was found in the current history, and a long search for a valid order is starting.
+    /// No anomaly was found in the current history, and a long search for a valid order of its operations is starting.
+    /// If the timeout expires during this search, the history is reported as valid, with a caveat.
     Searching,
     /// The check of the current history has finished.
     Done(FileOutcome),
@@ -33,6 +34,7 @@ enum Report {
 /// The outcome for one file.
 #[derive(Default)]
 pub(super) struct FileOutcome {
+    /// `None` if the file could not be read.
     pub verdict: Option<Verdict>,
     pub operations: usize,
     /// Why the history is not valid, or why it has no verdict.

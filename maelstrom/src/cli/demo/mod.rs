@@ -15,7 +15,8 @@ use crate::seed::Seed;
 use crate::spec::{Output, TestSpec, Verbosity};
 use eddy_bench::stderr::eprint_line;
 
-/// The options of both runs. A few seconds are enough, because the bug affects nearly every value.
+/// The test options for both the broken and the fixed node. A time limit of a few seconds is enough, because the bug
+/// affects nearly every value.
 const OPTIONS: &str =
     "-w broadcast --node-count 5 --topology line --time-limit 3 --rate 30 --latency 20";
 
@@ -56,7 +57,7 @@ pub(super) enum DemoNode {
     FixedBroadcast,
 }
 
-/// Runs this process as a node. Nothing else may be written to standard output.
+/// Runs this process as a node. Standard output then carries the node's messages, so nothing else may be written to it.
 pub(super) fn run_as_node(name: DemoNode) -> ExitCode {
     nodes::run(name == DemoNode::FixedBroadcast)
 }

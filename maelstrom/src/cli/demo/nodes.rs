@@ -50,7 +50,7 @@ impl Broadcast {
         }
         self.values.borrow_mut().push(message.clone());
         let is_from_client = !cx.nodes().iter().any(|node| **node == *cx.sender());
-        // The bug: the broken node checks only `is_from_client`.
+        // The bug: in the broken node, `forwards_values` is false, so only values from clients are sent on.
         if is_from_client || self.forwards_values {
             for neighbor in self.neighbors.borrow().iter() {
                 if *neighbor != *cx.sender() {

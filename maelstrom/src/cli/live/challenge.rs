@@ -23,7 +23,8 @@ const LATENCY_MS: u64 = 50;
 /// Aliases that map an algorithm's name to the challenge that demonstrates it.
 const ALGORITHM_ALIASES: [(&str, &str); 1] = [("raft", "lin-kv")];
 
-/// Shows the challenge named by the first argument. The optional second argument selects the initial lesson step.
+/// Shows the challenge named by the first argument. The challenge's lesson develops its solution in steps, and the
+/// optional second argument selects the step to show first.
 ///
 /// # Errors
 ///

@@ -11,7 +11,8 @@ use crate::simulation::Reduction;
 use crate::spec::{ENDLESS_TIME_LIMIT, Reporting, TestSpec};
 use eddy_bench::host::{Interrupts, SupervisedHost};
 
-/// Shows the cluster until Ctrl-C, then stores the last run that the browser requested. Returns that run's exit code.
+/// Shows the cluster in a browser until Ctrl-C. The browser requests simulated runs as the user changes the faults. At
+/// the end, repeats and stores the last of these runs, and returns its exit code.
 pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u8> {
     SupervisedHost::check_available()?;
     let interrupts = Interrupts::watch()?;

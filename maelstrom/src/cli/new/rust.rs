@@ -17,10 +17,10 @@ impl Source {
     pub fn find(argument: Option<&str>) -> Result<Source, String> {
         match argument {
             Some(address) if address.contains("://") => Ok(Source::Git(address.to_owned())),
-            Some(directory) => Source::clone_at(Path::new(directory)).ok_or_else(|| {
+            Some(directory) => Source::existing_clone(Path::new(directory)).ok_or_else(|| {
                 format!("{directory} is neither a repository URL nor a clone of glomers")
             }),
-            None => Source::of_eddy().ok_or_else(|| {
+            None => Source::from_eddy_build().ok_or_else(|| {
                 "this build of Eddy has no repository URL: pass a URL or a local clone with \
                  --glomers"
                     .to_owned()
@@ -28,22 +28,23 @@ impl Source {
         }
     }
 
-    fn of_eddy() -> Option<Source> {
+    fn from_eddy_build() -> Option<Source> {
         let repository = env!("CARGO_PKG_REPOSITORY");
         // The `.invalid` domain is a placeholder that never resolves (RFC 2606).
         if !repository.is_empty() && !repository.contains(".invalid/") {
             return Some(Source::Git(repository.to_owned()));
         }
-        Source::clone_at(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
+        Source::existing_clone(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
     }
 
-    fn clone_at(directory: &Path) -> Option<Source> {
+    fn existing_clone(directory: &Path) -> Option<Source> {
         let has_eddy_bench = directory.join("maelstrom/bench/Cargo.toml").exists();
         let directory = directory.canonicalize().ok().filter(|_| has_eddy_bench)?;
         Some(Source::Clone(directory))
     }
 
-    /// Returns the `git` or `path` key of a Cargo dependency. `path` is the crate's directory within a clone.
+    /// Returns the `git` or `path` key of a Cargo dependency. The parameter `path` is the crate's directory within a
+    /// clone, and is empty for the root crate.
     fn dependency(&self, path: &str) -> String {
         let (key, location) = match self {
             Source::Git(address) => ("git", address.clone()),

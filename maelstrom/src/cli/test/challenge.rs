@@ -42,7 +42,8 @@ pub(super) fn take_challenge_argument(
     let looks_like_challenge = is_first || name.starts_with(|c: char| c.is_ascii_digit());
     let mut suites = match Suite::named(name) {
         Ok(suites) => suites,
-        // A swarm needs no official options, so it also accepts a workload that has no suite.
+        // `--swarm` samples the cluster, the load and the faults from each seed. It needs no official options, so it
+        // also accepts a workload that has no suite.
         Err(_) if config.swarm && workbench.workloads.find(name).is_ok() => {
             vec![Suite::of_workload(name)]
         }
@@ -131,7 +132,7 @@ pub(super) fn run(
     let seed_to_shrink = failed_run
         .and_then(|run| run.seed)
         .filter(|_| reporting.shrink);
-    // The shrunk run reports the same finding, so omit the details of the full run.
+    // If a run is about to be shrunk, omit its details, because the shrunk run reports the same failure.
     screen.print(seed_to_shrink.is_none().then_some(detail_index));
     let cases = junit::cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;

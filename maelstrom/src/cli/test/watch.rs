@@ -16,7 +16,7 @@ use crate::spec::{TestConfig, stamps};
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Runs a test, and reruns it whenever its program changes, until the user interrupts this process. Returns the exit
-/// code of the last test. The stored runs of each completed test replace the previous test's runs.
+/// code of the last test. When a test has stored new runs, the previous test's runs are deleted.
 ///
 /// # Errors
 ///
@@ -27,11 +27,13 @@ pub(super) fn run_on_every_change(
 ) -> Result<u8> {
     let interrupts = Interrupts::watch()?;
     let program = config.program();
+    // A file's stamp is its size and modification time. The program's stamp is first, then one per node argument.
     let mut tested_stamps = stamps(config);
     let mut code = run_test()?;
     let mut previous_runs = PreviousRuns::default();
-    // If a file changes during the first test, or during two tests in a row, assume that the node itself writes to it.
-    // A change during a single later test is treated as an edit by the user.
+    // A node argument may name a file, which is watched too. If such a file changes during the first test, or during
+    // two tests in a row, assume that the node itself writes to it, and ignore the change. A change during a single
+    // later test is treated as an edit by the user.
     let mut changed_in_previous_test = vec![true; config.node_args.len()];
     while !interrupts.arrived() {
         previous_runs.delete_if_superseded();

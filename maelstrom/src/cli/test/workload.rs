@@ -65,7 +65,8 @@ pub(super) fn run(
     if bench.is_none() && harness.jobs[0].is_real_time_swarm() && !reporting.quiet {
         eprint_line(&harness.announcement);
     }
-    // Only warn, because Maelstrom accepts these options and scripts that pass them must keep working.
+    // An option that has no effect causes a warning rather than an error. Maelstrom accepts such options, and scripts
+    // that pass them must keep working.
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }

@@ -31,8 +31,9 @@ impl Estimate {
         self.advance(run_s, total_s - run_s * run_index as f64, now)
     }
 
-    /// Returns the remaining time as text. The estimate is scaled by the ratio of actual to expected duration in the
-    /// finished runs.
+    /// Records the start of a run that should take `run_s` seconds, and returns the remaining time as text.
+    /// `remaining_s` is the expected duration of this run and all later runs. That estimate is scaled by the ratio of
+    /// actual to expected duration in the finished runs.
     fn advance(&mut self, run_s: f64, remaining_s: f64, now: Instant) -> String {
         let slowdown = self.start_time.map_or(1.0, |start_time| {
             (now - start_time).as_secs_f64() / self.expected_elapsed_s
@@ -53,7 +54,10 @@ mod tests {
     use super::*;
 
     #[test]
-    #[expect(clippy::disallowed_methods, reason = "only differences matter")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the test uses only differences between instants"
+    )]
     fn estimate_adapts_to_observed_run_durations() {
         let (mut estimate, start_time) = (Estimate::default(), Instant::now());
         for (elapsed_s, remaining_s, expected) in [

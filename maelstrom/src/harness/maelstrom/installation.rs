@@ -52,8 +52,8 @@ const GNUPLOT: Tool = Tool {
     homebrew_package: "gnuplot",
 };
 
-/// Graphviz is required because Elle draws each cycle that it finds. If drawing fails, an invalid run is reported as
-/// unknown.
+/// Graphviz is required because Elle, Jepsen's transaction checker, draws each dependency cycle that it finds. If
+/// drawing fails, an invalid run is reported as unknown.
 const DOT: Tool = Tool {
     program: "dot",
     version_flag: "-V",

@@ -15,7 +15,7 @@ pub fn lower_bound(failures: u64, trials: u64, alpha: f64) -> f64 {
     if failures == 0 { 0.0 } else { low }
 }
 
-/// Returns the probability that at least `failures` of `trials` runs fail.
+/// Returns the probability that at least `failures` of `trials` runs fail, if each run fails with probability `p`.
 fn probability_of_at_least(failures: u64, trials: u64, p: f64) -> f64 {
     let choose = |k: u64| (0..k).fold(1.0, |c, i| c * (trials - i) as f64 / (i + 1) as f64);
     let probability_of_exactly =

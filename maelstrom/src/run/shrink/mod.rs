@@ -5,7 +5,7 @@
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "the search takes real time, and ends after some of it"
+    reason = "the search has a real-time limit"
 )]
 
 mod confidence;

@@ -3,10 +3,10 @@
 //! Runs on real processes do not replay exactly, so a smaller test counts as failing if it fails in the same way in
 //! [`REQUIRED_FAILURES`] of [`TRIALS`] runs. The search is greedy. Each candidate changes one option of the smallest
 //! test so far: fewer faults, nodes or clients, a shorter time limit, a lower rate or no latency. Whenever a candidate
-//! fails, the search continues from that candidate. Finally, the smallest test runs with fresh seeds to bound its
-//! failure rate ([`lower_bound`]). If all of these runs pass, the search falls back to the previous candidate. The
-//! search does not start a run that would probably exceed `--shrink-for`, judging by the duration of the smallest test
-//! so far.
+//! reproduces the failure, the search continues from that candidate. Finally, the smallest test runs with fresh seeds
+//! to bound its failure rate ([`lower_bound`]). If all of these runs pass, the search falls back to the previous
+//! candidate. The search does not start a run that would probably exceed `--shrink-for`, judging by the duration of the
+//! smallest test so far.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -73,7 +73,7 @@ pub fn shrink_real_time(
             let Ok(candidate) = options.resolve(workbench) else {
                 continue;
             };
-            // Reserve time for at least one confirmation run.
+            // Reserve time for this candidate's runs, plus at least one of the final runs with fresh seeds.
             if !search.has_time_for(REQUIRED_FAILURES + 1) {
                 break 'search;
             }
@@ -116,7 +116,7 @@ struct Candidate {
 
 /// Reruns the candidates with fresh seeds, smallest first, and returns the first candidate that is not ruled out,
 /// together with its new runs. A candidate is ruled out if all of its new runs pass. This step is needed because the
-/// search tries many tests, so some of them fail by chance.
+/// search tries many tests, so some of them reproduce the failure only by chance.
 fn confirm_smallest<T>(
     candidates: Vec<T>,
     mut rerun: impl FnMut(&T) -> Trials,

@@ -1,4 +1,5 @@
-//! Shrinks a simulated run with the simulator's shrinker.
+//! Shrinks a simulated run, which means searching for a smaller run that fails in the same way. A [`Reduction`]
+//! describes a smaller run by the parts of the original that it keeps.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};

@@ -70,7 +70,7 @@ prop_compose! {
         seed in maybe(any::<u64>()),
         repetition_mode in 0..5,
     ) -> TestConfig {
-        // These options are mutually exclusive.
+        // `--seeds`, `--test-count` and `--shrunk` are mutually exclusive, so `repetition_mode` selects at most one.
         let seeds = [(1, Seeds::Count(3)), (2, Seeds::Range(4..=9))].into_iter().find(|choice| choice.0 == repetition_mode);
         TestConfig {
             seeds: seeds.map(|choice| choice.1),
@@ -126,7 +126,7 @@ proptest! {
         prop_assume!(spec.is_ok());
         let spec = spec.unwrap();
         let command = command_line(&spec, Seed(7));
-        // The harness is not part of the configuration.
+        // Strip `--bench`, which selects the test harness and is not part of `TestConfig`.
         let options = command.split_once(" test ").unwrap().1.trim_start_matches("--bench eddy ");
         let reparsed = parse(options).resolve(&workbench).unwrap();
         let describe_run = |spec: &TestSpec| {
