@@ -18,7 +18,8 @@ pub enum Metric {
     Ok,
     /// Messages between servers per operation.
     MsgsPerOp,
-    /// The median latency, in ms.
+    /// The median latency, in ms. If the workload reports stable latencies (the time until a value appears in all later
+    /// reads), this and the next three metrics use those. Otherwise they use the latencies of successful requests.
     Median,
     /// The 95th percentile of the latencies, in ms.
     P95,
@@ -26,7 +27,7 @@ pub enum Metric {
     P99,
     /// The maximum latency, in ms.
     Max,
-    /// The worst real-time lag in the Kafka workload, in ms.
+    /// The worst real-time lag in the Kafka workload, in ms: how far a poll was behind the end of its log.
     Lag,
     /// A workload-specific metric, such as `failover-median-ms`. The string is its key in the `:workload` section of
     /// the results. Its targets are upper bounds.
@@ -101,7 +102,7 @@ impl TryFrom<String> for Metric {
 pub struct Metrics {
     /// The verdict.
     pub verdict: Verdict,
-    /// The time from the first operation to the last; zero if it is not known.
+    /// The time from the start of the history to its last entry; zero if it is not known.
     pub length: Duration,
     /// The number of operations that clients invoked.
     pub operations: usize,

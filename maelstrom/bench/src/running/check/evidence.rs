@@ -9,8 +9,8 @@ use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::Workload;
 
-/// The history key that marks the adversary's requests to an isolated node. A correct node may leave such a request
-/// unanswered.
+/// The history key that marks a request that the adversary (a fault that attacks the leader) sent to a node that it had
+/// isolated. A correct node may leave such a request unanswered.
 pub(crate) const TO_ISOLATED_NODE: &str = "isolated?";
 
 /// The reasons, if any, why a history is too weak to support a verdict of `valid`.
@@ -61,7 +61,8 @@ pub fn check(history: &History, workload: &dyn Workload) -> EvidenceAnalysis {
             counts.total()
         ));
     }
-    // Only the final phase reveals lost data.
+    // Only the final phase (the reads after all faults have ended) reveals lost data, so one of its requests must
+    // succeed.
     let final_counts = count_outcomes(history, Operation::is_final);
     if final_counts.total() > 0 && final_counts.ok == 0 {
         problems.push(format!(

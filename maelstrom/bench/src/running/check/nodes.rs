@@ -9,8 +9,8 @@ use crate::workload::Settings;
 pub(super) type ClientNames = BTreeMap<u64, String>;
 
 /// Replaces the word "process" with "client", which is the term that the diagrams use. The first mention of a client in
-/// each line also gets the client's node: `client 3 on n3`. The node is omitted if the text already names it, or if the
-/// nodes are unknown.
+/// each line is followed by the node that the client sends its requests to: `client 3 on n3`. The node is omitted if
+/// the text already names it, or if the nodes are unknown.
 ///
 /// If `clients` has a name for a process, such as `c7`, that name replaces the process number.
 pub(super) fn add_node_names(text: &str, settings: &Settings, clients: &ClientNames) -> String {

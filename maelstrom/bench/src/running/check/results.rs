@@ -36,9 +36,9 @@ pub struct Results {
     evidence: EvidenceAnalysis,
     /// Additional sentences about the causes, added after the checkers have run.
     extra_sentences: Vec<String>,
-    /// The explanation derived from the run's records.
+    /// The diagnosis of the anomaly, derived from the run's recorded messages and faults. `None` if none was derived.
     pub(crate) explained: Option<Explanation>,
-    /// Whether the explanation was tested by replaying the run. If so, deriving it again from the recorded data alone
+    /// Whether that diagnosis was tested by replaying the run. If so, deriving it again from the recorded data alone
     /// would lose information.
     pub(crate) is_explanation_tested: bool,
     /// The last log lines before the failure, from the nodes involved.
@@ -114,8 +114,8 @@ impl Results {
         self.interrupted_at.is_some()
     }
 
-    /// Appends sentences to the explanation, for information that does not come from a checker, such as the route of a
-    /// missing value. The sentences are ignored if the run was interrupted and no anomaly was proven.
+    /// Appends sentences to the checkers' reports, for information that does not come from a checker, such as the route
+    /// of a missing value. The sentences are ignored if the run was interrupted and no anomaly was proven.
     pub fn explain_further(&mut self, sentences: Option<String>) {
         if self.uses_findings_of(&*self.workload) {
             self.extra_sentences.extend(sentences);
@@ -151,7 +151,8 @@ impl Results {
         &self.targets
     }
 
-    /// Returns the explanation of what went wrong, if one was derived.
+    /// Returns the structured diagnosis of the anomaly, if one was derived. `explanation` returns text that starts with
+    /// this diagnosis.
     #[doc(hidden)]
     pub fn explained(&self) -> Option<&Explanation> {
         self.explained.as_ref()
@@ -273,7 +274,8 @@ impl Results {
         (!parts.is_empty()).then(|| parts.join("\n"))
     }
 
-    /// Returns the checkers' reports, with the most likely cause first. The text gives each client's node.
+    /// Returns the checkers' reports, with the most likely cause first, and a last line if the run was interrupted. The
+    /// text gives each client's node. Returns `None` if there is nothing to report.
     #[doc(hidden)]
     pub fn reasons(&self) -> Option<String> {
         let interruption = self.interrupted_at.map(|at| {
@@ -294,7 +296,7 @@ impl Results {
     pub fn reasons_so_far(&self) -> Option<String> {
         let mut sections = self.sections();
         // If some kind of request never succeeded, that is the likely cause of the workload's failure, so put the
-        // `stats` report first.
+        // report of `stats`, the checker that detects this, first.
         if !self.workload.proves_anomaly()
             && !self.workload.aborts_run()
             && self.explained.is_none()

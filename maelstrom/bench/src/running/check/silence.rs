@@ -9,7 +9,8 @@ use crate::text::counted;
 use crate::trace::{FaultInterval, fault_intervals};
 use crate::workload::Settings;
 
-/// The minimum number of unanswered requests needed to report a node as silent, if the run has no final phase.
+/// The minimum number of unanswered requests needed to report a node as silent, if the run has no final phase (the
+/// reads after all faults have ended).
 const MIN_UNANSWERED: u64 = 3;
 
 /// A node that stopped answering.

@@ -1,5 +1,6 @@
 //! Connects the adversary to a run. The adversary is a fault that observes messages and acknowledgements, and attacks
-//! the node in charge. This module executes the adversary's reads and writes, called probes, as client operations.
+//! the node in charge, such as the leader. An attack lasts from the adversary's start to its stop, and consists of
+//! rounds. This module executes the adversary's reads and writes, called probes, as client operations.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -93,8 +94,8 @@ impl Run<'_> {
         let (workload, settings) = (&self.plan.workload, &self.plan.settings);
         let remaining_operations = workload.probe(access, &settings.nodes[request.node], settings);
         if remaining_operations.is_empty() {
-            // The workload cannot express this request. Report it as acknowledged anyway, so that the adversary still
-            // ends some of its rounds early.
+            // The workload has no operation for this request. If it is a write, report it as acknowledged anyway. The
+            // adversary ends some of its rounds early on an acknowledgement, and would otherwise never do so.
             self.acknowledge_write(request);
             return Ok(());
         }
@@ -109,7 +110,8 @@ impl Run<'_> {
         )
     }
 
-    /// Returns a number that is greater than every key and value that the workload itself uses.
+    /// Returns a number that is greater than every key and value that the workload itself uses. Returns 0 if the
+    /// workload sends no requests.
     fn first_unused_number(&self) -> u64 {
         let settings = &self.plan.settings;
         if settings.rate == 0.0 && self.plan.steering.is_none() {

@@ -21,7 +21,7 @@ struct Call {
     node: usize,
     /// The `msg_id` that the reply must refer to.
     msg_id: u64,
-    /// The host time at which the call times out.
+    /// The time at which the call times out, on the clock of the host that runs the nodes (host time).
     deadline: Duration,
 }
 
@@ -95,7 +95,8 @@ pub(super) enum Purpose {
     SetUp(Cow<'static, str>),
     /// Notifies the node. The reply is ignored.
     Notification,
-    /// Sends a request for the current operation of the worker with this index.
+    /// Sends a request for the current operation of the worker with this index. A worker executes one client operation
+    /// at a time.
     Operation(usize),
     /// Sends a request that does not come from the workload and is not recorded as an operation. The channel, if any,
     /// receives the response.
@@ -177,12 +178,13 @@ impl Run<'_> {
         self.calls.open(client, call);
         let dest = EndpointId::of_node(node);
         self.send_for_operation(operation, client, dest, body);
-        // Enable receiving only after the call is registered, because enabling it delivers any messages that were
-        // queued while the client was idle.
+        // Let the client receive messages only after the call is registered, because doing so delivers any messages
+        // that were queued while the client was idle.
         self.net.set_receiving(now, client, true);
     }
 
-    /// Returns whether any request from a user or the adversary is still waiting for its reply.
+    /// Returns whether any request from a user or the adversary (a fault that sends its own requests) is still waiting
+    /// for its reply. Their operations run on extra workers, whose indices follow those of the client threads.
     pub(super) fn has_pending_manual_requests(&self) -> bool {
         let mut calls = self.calls.by_client.values();
         calls.any(|call| match call.purpose {

@@ -1,10 +1,10 @@
-//! Executes the commands that hold, drop and deliver individual messages.
+//! Executes the commands with which a user or a schedule holds, drops and delivers individual messages.
 
 use std::collections::BTreeMap;
 
 use crate::net::{EndpointId, InFlight};
 
-/// The number of recent messages whose link positions are kept. It is larger than the number of messages that are in
+/// The number of recent messages whose `LinkPosition` is kept. It is larger than the number of messages that are in
 /// flight at any one time.
 const MAX_LINK_POSITIONS: usize = 1 << 16;
 
@@ -103,7 +103,8 @@ impl MessageControl {
             self.held_ids.push(id);
         }
         let mut is_in_flight = false;
-        // Apply the action to duplicates too, because users see them as the same message.
+        // Apply the action to duplicates too, because users see them as the same message. Duplicates share an `id`, but
+        // each has its own `number`.
         for (number, message) in self.in_flight.list() {
             if message.id == id {
                 is_in_flight |= match action {

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! Everything happens in one loop on one thread: deliver the messages that have arrived, time out expired calls, run
-//! the nemesis and the generator, and wait for the host's next event. Only the host determines whether time is real or
-//! virtual.
+//! the nemesis and the generator, and wait for the host's next event. The host runs the nodes, as processes or in a
+//! simulation, and it alone determines whether time is real or virtual.
 
 mod adversary;
 mod audit;
@@ -83,8 +83,9 @@ pub(crate) async fn run_on(
     host: &mut dyn Host,
     observer: &mut dyn Observer,
 ) -> Outcome {
-    // Skip the convergence check if the run accepts commands from a user or a schedule. Commands can hold messages and
-    // leave nodes down, so replicas may never converge.
+    // The convergence check tests afterwards whether the cluster recovers. Skip it if the run accepts commands from a
+    // user or a schedule (`plan.steering`). Commands can hold messages and leave nodes down, so replicas may never
+    // converge.
     let checks_convergence = plan.checks_convergence && plan.steering.is_none();
     let mut run = Run::new(plan, host, observer);
     let failure = run.run_phases().await.err();
@@ -143,7 +144,8 @@ struct Run<'a> {
     last_delivered: Vec<Option<Message>>,
     kills: usize,
     pauses: usize,
-    /// The number of operations generated in the main phase, including operations that shrinking removed.
+    /// The number of operations generated in the main phase, including operations that were skipped to shrink a failing
+    /// run.
     operations_generated: u64,
     is_final_phase: bool,
     /// The time at which all faults were healed and the wait for the final phase began.
@@ -154,7 +156,7 @@ struct Run<'a> {
     steering_state: SteeringState,
     /// Lets commands hold, drop and deliver messages. It is `None` if the run does not accept commands.
     message_control: Option<MessageControl>,
-    /// The attack in progress, if the adversary is active.
+    /// The attack in progress, if the adversary (a fault that targets the node in charge) is active.
     attack: Option<Attack>,
     attack_count: u64,
     /// The number of writes that the adversary has sent.

@@ -38,7 +38,7 @@ impl Run<'_> {
         self.await_calls().await
     }
 
-    /// Opens a client for each node, and sends the workload's setup requests.
+    /// Opens a client for each node, and sends the workload's setup requests, such as `topology`.
     pub(super) async fn set_up_clients(&mut self) -> Result<()> {
         let has_common_setup = self.plan.workload.has_common_set_up();
         let mut setup: Option<(Body, Cow<'static, str>)> = None;
@@ -270,7 +270,8 @@ impl Run<'_> {
             action,
             Action::Restart(_) | Action::Resume(_) | Action::SetClock(_, 0)
         );
-        // The adversary still sends its requests while its faults are suspended.
+        // A replay can suspend all faults for a while. Repairs still apply then. The adversary (a fault that also sends
+        // client requests) still starts and stops, so that its requests are sent.
         let is_adversary = matches!(action, Action::StartAdversary(_) | Action::StopAdversary);
         if !is_repair && !is_adversary && self.net.faults().borrow().are_suspended(self.host.now())
         {
@@ -288,7 +289,8 @@ impl Run<'_> {
                 self.host.start(node)?;
                 let now = self.host.now();
                 self.net.bring_up(now, EndpointId::of_node(node));
-                // During the replay of a recorded run, the node gets its `init` from the recorded messages.
+                // Setup is incomplete here only during the replay of a recorded run. The node then gets its `init` from
+                // the recorded messages.
                 if self.is_setup_complete {
                     self.send_init(node);
                 }
@@ -313,7 +315,8 @@ impl Run<'_> {
             }
             Action::StartAdversary(adversary) => self.start_attack(adversary),
             Action::StopAdversary => self.stop_attack(),
-            // Two faults may target the same node, but a node that is already down cannot be killed again.
+            // Ignore an action that does not fit the node's state, such as killing a node that is already down. This
+            // happens when two faults target the same node.
             _ => Ok(()),
         }
     }

@@ -30,7 +30,7 @@ pub struct Outcome {
     /// The number of operations, faults and fault-affected messages in the run. A replay can omit any of them to shrink
     /// the run.
     pub decisions: DecisionCounts,
-    /// The adversary's actions, which shrinking can also omit.
+    /// The actions of the adversary, a fault that attacks the node in charge. A replay can omit these too.
     pub moves: Moves,
     /// The warnings, sorted by kind and node. They do not affect the verdict.
     pub warnings: Vec<Warning>,
@@ -38,7 +38,8 @@ pub struct Outcome {
     pub ended_at: Duration,
     /// The reason why the run aborted, if it did. The history of an aborted run is incomplete.
     pub failure: Option<anyhow::Error>,
-    /// The result of the convergence check that follows the run, or the reason why there is no result.
+    /// The result of the check that tests after the run whether the cluster recovers, or the reason why there is no
+    /// result.
     pub recovery: Result<Recovery, String>,
 }
 

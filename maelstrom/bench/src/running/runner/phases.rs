@@ -16,7 +16,7 @@ pub(crate) const RECOVERY_PERIOD: Duration = Duration::from_secs(10);
 enum PollResult {
     /// An operation was invoked. The field is the time at which the operation was due.
     Invoked(Duration),
-    /// No operation can start until the given time, or until another operation completes.
+    /// No operation can start until the given time or, with `None`, until another operation completes.
     Wait(Option<Duration>),
     /// The generator is exhausted.
     Done,
@@ -35,8 +35,9 @@ impl Run<'_> {
         self.generator = Some(if has_traffic {
             self.with_rate_control(generator)
         } else {
-            // Generate no operations, but let the generator observe the adversary's operations, because the final phase
-            // may depend on them.
+            // The rate is 0, so replace the generator's operations with an empty list. The generator still observes the
+            // operations of the adversary (a fault that sends its own requests), because the final phase may depend on
+            // them.
             Box::new(Pinned::new(Vec::new(), generator))
         });
         let faults_end = start + time_limit.saturating_sub(fault_free_tail);
@@ -52,7 +53,7 @@ impl Run<'_> {
             let next_fault = earliest(next_fault, self.run_adversary(faults_end)?);
             let next_operation = match self.invoke_next(cutoff)? {
                 PollResult::Invoked(at) => {
-                    // The time limit is measured from the first operation.
+                    // Once the first operation starts, measure the time limit from that operation instead of `start`.
                     if std::mem::take(&mut is_first_operation) {
                         cutoff = at + time_limit;
                     }
@@ -152,8 +153,8 @@ impl Run<'_> {
                 if self.admit_operation() {
                     self.begin_operation(thread, at, invocation)?;
                 } else {
-                    // Threads are assigned round-robin. Advance to the next thread anyway, so that later operations go
-                    // to the same nodes as in the original run.
+                    // The operation is skipped to shrink a failing run. Threads are assigned round-robin, so advance to
+                    // the next thread anyway. Later operations then go to the same nodes as in the original run.
                     self.threads.dispatch(None);
                 }
                 Ok(PollResult::Invoked(at))
@@ -163,9 +164,10 @@ impl Run<'_> {
         }
     }
 
-    /// Counts a generated operation, and returns whether to execute it, which is false if shrinking removed it.
-    /// Shrinking never removes operations from the final phase. If it did, the last reads would come from the main
-    /// phase, in which correct nodes may return stale values.
+    /// Counts a generated operation, and returns whether to execute it. Shrinking, which minimizes a failing run,
+    /// removes operations by leaving them out of `plan.kept_operations`. Shrinking never removes operations from the
+    /// final phase. If it did, the last reads would come from the main phase, in which correct nodes may return stale
+    /// values.
     fn admit_operation(&mut self) -> bool {
         if self.is_final_phase {
             return true;

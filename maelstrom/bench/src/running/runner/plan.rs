@@ -30,8 +30,8 @@ pub struct Plan {
     /// A fixed list of operations for the main phase. If the list is empty, the generator is used. The final phase is
     /// not affected.
     pub pinned_operations: Vec<PinnedOperation>,
-    /// The sequence numbers of the operations to execute. The other operations are skipped, without changing the timing
-    /// of the rest.
+    /// The sequence numbers of the main phase's operations to execute. The other operations are skipped to shrink a
+    /// failing run, without changing the timing of the rest.
     pub kept_operations: Kept,
     /// The length of the fault-free period at the end of the main phase.
     pub fault_free_tail: Duration,
@@ -40,14 +40,16 @@ pub struct Plan {
     /// The latency of messages between servers.
     pub latency: Latency,
     /// If set, in-flight messages between servers are kept here, and each is delivered independently of the others.
-    /// `None` selects Maelstrom's network model, in which a message can be delayed by a message that was sent later.
+    /// `None` selects Maelstrom's network model, in which each node waits for one incoming message at a time, so that a
+    /// slow message delays the others.
     pub in_flight: Option<InFlight>,
     /// The active network faults. They are shared, so that code other than the nemesis can also change them during the
     /// run.
     pub faults: Rc<RefCell<Faults>>,
     /// The nemesis, which schedules the faults.
     pub nemesis: Nemesis,
-    /// The actions that the adversary is allowed to take, if the run has an adversary.
+    /// The actions that the adversary is allowed to take, if the run has one. The adversary is a fault that attacks the
+    /// node in charge, in rounds.
     pub moves: Moves,
     /// The seed for the adversary's choices within an attack round, such as which messages to delay.
     pub adversary_seed: Seed,
@@ -67,7 +69,8 @@ pub struct Plan {
     pub keeps_states: bool,
     /// Whether the outcome keeps the nodes' log lines. The observer receives them either way.
     pub keeps_log: bool,
-    /// Whether to send more requests after the run to check that the cluster recovers.
+    /// Whether to send more requests after the run to check that the cluster recovers. This is called the convergence
+    /// check.
     pub checks_convergence: bool,
     /// Whether the convergence check of a real-time run waits for values that were missing from the final reads. Such a
     /// run is invalid either way, and waiting can double its duration.

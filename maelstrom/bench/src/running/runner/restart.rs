@@ -50,8 +50,8 @@ impl Run<'_> {
         self.call(client, node, setup.request, 1, Purpose::Notification);
     }
 
-    /// Delivers a message to a node, or holds the message back if the node is restarting. Replies are never held back,
-    /// because the node may need them before it can reply to `init`.
+    /// Delivers a message to a node, or holds the message back if the node is restarting. Replies and messages from
+    /// services are never held back, because the node may need them before it can reply to `init`.
     pub(super) fn deliver_or_hold(&mut self, node: usize, message: Message) {
         let is_from_service = self.net.role(message.src) == Role::Service;
         match self.pending_restarts.get_mut(&node) {

@@ -62,7 +62,7 @@ impl RecordedPrefix {
     }
 }
 
-/// Identifies a reply by its sender, its receiver and its `in_reply_to`.
+/// Identifies a reply by the index of the sending node, the name of the receiver, and its `in_reply_to`.
 type ReplyKey = (usize, String, u64);
 
 /// The nodes' replies in the recorded run and in the replay.
@@ -236,7 +236,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Runs the nodes until the given host time, and records their replies.
+    /// Runs the nodes until the host's clock reaches `until`, and records their replies.
     fn replay_until(&mut self, until: Duration, replies: &mut Replies) -> Result<()> {
         while self.host.now() < until {
             match self.host.wait(Some(until))? {

@@ -23,7 +23,7 @@ pub(super) struct StderrRecorder {
     pub log: Log,
     log_quota: Quota,
     /// The lines that arrived before the history began, and that therefore have no timestamp yet. Each line is paired
-    /// with the ID of the next message to be sent.
+    /// with the ID that the next message had when the line arrived, which orders the line relative to the messages.
     early_lines: Vec<(StderrLine, u64)>,
     early_quota: Quota,
 }
@@ -82,8 +82,8 @@ impl Run<'_> {
         let state = latest_state.as_str().to_owned();
         self.audit
             .record_state(line.at.saturating_sub(self.origin), line.node, &state);
-        // Charge the quota for the data that is actually stored. `Outcome` holds full states, but the file holds only
-        // updates.
+        // Charge the quota for the data that is actually stored. With `keeps_states`, that is the full state, which is
+        // kept in memory. Otherwise it is only the update, which the observer writes to a file.
         let stored_text = if self.plan.keeps_states {
             &state
         } else {

@@ -18,10 +18,11 @@ use crate::generator::{Generator, Invocation, Retimed};
 use crate::steering::{Command, Given, MessageName, Response, Steering};
 use crate::workload::{Phases, Settings, Step};
 
-/// The rate used to create the workload's generator if the configured rate is 0. A command can start the traffic later.
+/// The rate used to create the workload's generator if the configured rate is 0. The generator is then slowed to a
+/// stop, until a command raises the rate.
 const PLACEHOLDER_RATE: f64 = 10.0;
 
-/// The minimum latency between servers while the run is in slow motion.
+/// The minimum latency between servers while the run is in slow motion, which a `Pace` command below 1 selects.
 const MIN_SLOW_MOTION_LATENCY: Duration = Duration::from_millis(1);
 
 /// The `:f` value in the history for a request that does not match any operation of the workload.
@@ -167,7 +168,8 @@ impl Run<'_> {
     }
 
     /// Converts a command to a form that can be replayed. Message IDs differ between runs, so this form identifies a
-    /// message by its link and its position on that link.
+    /// message as the nth message from its sender to its receiver. A `Step` command becomes the delivery of the oldest
+    /// message in flight.
     fn make_replayable(&self, mut command: Command) -> Result<Command, String> {
         let to_message_name = |(src, dest, nth): LinkPosition| {
             let [from, to] = [src, dest].map(|endpoint| self.net.name(endpoint).to_string());
@@ -298,8 +300,8 @@ impl Run<'_> {
         is_exact_match.then_some(invocation)
     }
 
-    /// Returns the index of an idle extra worker for `node`, creating one if necessary. Extra workers send the requests
-    /// of a user or the adversary.
+    /// Returns the index of an idle extra worker for `node`, creating one if necessary. Extra workers belong to no
+    /// client thread. They send the requests of a user or of the adversary (a fault that sends its own requests).
     pub(super) fn idle_extra_worker(&mut self, node: usize) -> usize {
         let thread_count = self.threads.len();
         let mut extra_workers = self.workers[thread_count..].iter();

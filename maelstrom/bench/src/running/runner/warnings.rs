@@ -11,8 +11,8 @@ use super::audit::Finding;
 #[non_exhaustive]
 pub enum WarningKind {
     /// An error reply that the workload does not normally produce.
-    // The first three kinds were added later but sort first. Their discriminants are negative, so that the other kinds
-    // keep their numbers from 0 up.
+    // The first three kinds have negative discriminants. This makes them sort first without changing the numbers of the
+    // other kinds, which start at 0.
     ErrorReply = -3,
     /// A stack trace on standard error.
     StackTrace,
@@ -48,7 +48,7 @@ pub enum WarningKind {
     IneffectiveFault,
     /// A node that exited on its own during an interactive run.
     NodeExited,
-    /// Two nodes whose `state` lines claim leadership of the same term.
+    /// Two nodes whose state reports (`state` lines on standard error) claim leadership of the same term.
     TwoLeaders,
     /// A log entry that changed after a `state` line had reported it as committed.
     CommittedEntryChanged,
@@ -88,15 +88,17 @@ pub enum WarningKind {
     UnavailableMajority,
     /// Traffic between nodes that keeps growing although there are no requests and no faults.
     GrowingTraffic,
-    /// A node that crashed or sent a malformed reply after the run, so that the convergence check has no result.
+    /// A node that crashed or sent a malformed reply after the run, so that the check of the cluster's recovery has no
+    /// result.
     AbortedCheck,
     /// A read of a value that cannot have reached the reader through messages.
     SideChannel,
 }
 
 impl WarningKind {
-    /// The kinds that concern the protocol and node processes. The array's length is part of its type, so it cannot
-    /// grow. Use [`WarningKind::all`] for every kind.
+    /// The kinds that concern the protocol and node processes. Despite its name, this is not every kind: the array's
+    /// length is part of its public type, so adding kinds would be a breaking change. Use [`WarningKind::all`] for
+    /// every kind.
     pub const ALL: [WarningKind; 18] = [
         WarningKind::ErrorReply,
         WarningKind::StackTrace,

@@ -1,6 +1,6 @@
 //! Executes client operations, and maps replies, errors and timeouts to `ok`, `fail` or `info`. A worker executes one
-//! operation at a time. Every client thread has a worker, and extra workers send the requests of a user or the
-//! adversary.
+//! operation at a time. Every client thread has a worker, and extra workers send the requests of a user or of the
+//! adversary (a fault that sends its own requests).
 
 use std::sync::mpsc::Sender;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Maintains a store's `current` and `latest` links.
+//! Maintains the symbolic links in a store, the directory that holds all runs. `current` points to the run that started
+//! last, and `latest` to the run that ended last.
 
 use std::fs;
 use std::path::Path;

@@ -14,7 +14,8 @@ pub fn value_at<'a>(results: &'a Value, path: &str) -> Option<&'a Value> {
         .try_fold(results, |value, key| value.get(key))
 }
 
-/// Returns a quantile of the stable latencies in a results map, in milliseconds.
+/// Returns a quantile of the stable latencies in a results map, in milliseconds. A stable latency is the time until a
+/// value appears in all later reads.
 pub fn stable_latency(results: &Value, quantile: f64) -> Option<f64> {
     let latencies = value_at(results, "workload stable-latencies")?.as_map()?;
     let mut latencies = latencies.iter();
@@ -30,8 +31,8 @@ pub(crate) fn anomalies(section: &Value) -> impl Iterator<Item = String> {
     names.map(str::to_owned)
 }
 
-/// Describes each checker whose verdict is not `valid`, together with the anomalies that it found. Maelstrom's results
-/// contain no better explanation.
+/// Describes each checker whose verdict is not `valid`, together with the anomalies that it found. Use this for
+/// Maelstrom's results, which contain no better explanation. Returns `None` if all checkers passed.
 pub fn failed_checkers(results: &Value) -> Option<String> {
     let sections = results.as_map()?.iter();
     let failed_sections =

@@ -1,4 +1,4 @@
-//! Stores the files of each run in a directory of its own.
+//! Stores the files of each run in a directory of its own. The tree of these directories is called the store.
 //!
 //! A run writes `test.json` before it starts and `history.edn` as it proceeds, so that even a killed run can be
 //! checked. [`RunDirectory::state`] reports whether a run is in progress, finished, aborted or killed.
@@ -174,7 +174,8 @@ impl RunDirectory {
         let path = self.file(RECORD_FILE);
         let path_text = || format!("{}", path.display());
         let mut file = File::create(&path).with_context(path_text)?;
-        // If locks are unsupported, as on some network file systems, a run in progress is reported as `Died`.
+        // The lock marks the run as running. If locks are unsupported, as on some network file systems, a run in
+        // progress is reported as `Died`.
         files::lock(&file);
         let result = writeln!(file, "{:#}", record.to_json());
         self.lock = Some(file);

@@ -30,7 +30,7 @@ pub struct RunSummary<'a> {
     pub command: Option<&'a str>,
     /// The operations of the clients.
     pub history: &'a History,
-    /// The messages that were kept in memory, for runs without a message log.
+    /// The messages that were kept in memory, if the run did not write them to `MESSAGES_FILE`.
     pub journal: Option<&'a Journal>,
     /// The reason why the run aborted, if it did.
     pub failure: Option<&'a anyhow::Error>,
@@ -53,6 +53,6 @@ impl<'a> RunSummary<'a> {
     }
 }
 
-/// A function that renders the HTML pages of a run into the run's directory, and adds their status to the results. It
-/// returns a warning for each page that could not be rendered.
+/// A function that renders the HTML pages of a run into the run's directory, and adds to the results whether rendering
+/// succeeded. It returns a warning for each page that could not be rendered.
 pub type DrawPages = fn(&Path, &RunSummary<'_>, Option<&mut Results>) -> Vec<String>;

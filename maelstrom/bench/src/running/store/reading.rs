@@ -157,9 +157,9 @@ impl RunDirectory {
         }
     }
 
-    /// Returns whether the history is incomplete, because the run was interrupted, has aborted, or is still running.
-    /// Maelstrom does not write its history until the last operation has completed. See also
-    /// [`operation_count`](RunDirectory::operation_count).
+    /// Returns whether the history is incomplete, because the run was interrupted, has aborted, or is still running. A
+    /// Maelstrom history counts as incomplete only if the run aborted, because Maelstrom does not write its history
+    /// until the last operation has completed. See also [`operation_count`](RunDirectory::operation_count).
     pub fn is_cut_off(&self) -> bool {
         if !self.file(RECORD_FILE).is_file() {
             return matches!(self.state(), RunState::Aborted(_));

@@ -50,7 +50,7 @@ pub struct RunRecord {
     pub latency_ms: f64,
     /// The latency distribution, such as `exponential`.
     pub latency_dist: Option<String>,
-    /// The names of the faults.
+    /// The kinds of fault that were injected, such as `partition`.
     #[serde(default)]
     pub faults: Vec<String>,
     /// The mean time between faults, in seconds.

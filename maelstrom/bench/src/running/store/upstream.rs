@@ -29,8 +29,9 @@ pub const MAELSTROM_STORE: &str = "upstream/store";
 /// rest of the log consists of operations.
 const EXCERPT_BYTES: u64 = 256 * 1024;
 
-/// Maelstrom takes no lock, so its run counts as in progress if the log was modified within this time. Even a healthy
-/// run logs nothing during the 10 s before the final reads, or during the analysis.
+/// A Maelstrom run counts as in progress if its log was modified within this time. Unlike Eddy, Maelstrom holds no file
+/// lock that would show this. The time is long because even a healthy run logs nothing during the 10 s before the final
+/// reads, or during the analysis.
 const MAX_LOG_IDLE_TIME: Duration = Duration::from_secs(60);
 
 /// The maximum number of characters that a warning quotes from an error. The error contains an entire protocol message.

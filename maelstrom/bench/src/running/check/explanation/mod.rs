@@ -21,7 +21,8 @@ pub struct Explanation {
     pub cause: Option<String>,
     /// The kind of cause, such as `lost-update`; `None` if no cause is known.
     pub cause_name: Option<&'static str>,
-    /// The evidence for the cause or, if no cause is known, the outcome of the replays.
+    /// The evidence for the cause or, if no cause is known, the outcome of replaying the run without faults. `None` if
+    /// there is neither.
     pub evidence: Option<Evidence>,
     /// The relevant events, in chronological order.
     pub events: Vec<Event>,
@@ -70,10 +71,10 @@ impl Record {
 pub enum Evidence {
     /// The recorded messages and faults show the cause.
     Records,
-    /// The run passes when it is replayed with this intervention.
+    /// The run passes when it is replayed with this intervention, which delivers a dropped message or suspends a fault.
     ReplayPasses(Intervention),
-    /// This anomaly disappears when the run is replayed with this intervention, and the run passes when it is replayed
-    /// without any faults.
+    /// A replay with this intervention removes this anomaly but does not make the whole run pass. A replay without any
+    /// faults passes.
     ReplayCures(Intervention),
     /// No cause is known, and the run passes when it is replayed without faults.
     NeedsFaults,

@@ -1,4 +1,5 @@
-//! Describes the contents of the diagram that illustrates an explanation, independent of the layout.
+//! Describes the contents of the diagram that illustrates the explanation of an anomaly. The layout is computed
+//! elsewhere.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
 //! Formats `results.edn` with Maelstrom's key order and line breaks.
 //!
 //! Scripts read that file with `grep` and `sed`, so they depend on both the order and the line breaks. A [`Value`]
-//! keeps its keys sorted, so this module restores the order by matching each map's keys against the known orders.
+//! keeps its keys sorted, so this module restores the order by matching each map's keys against the lists in
+//! `KEY_ORDERS`.
 
 use std::cmp::Reverse;
 

@@ -28,8 +28,9 @@ struct EntryChange {
 pub(super) struct ConsensusCheck {
     /// The nodes that claimed to lead each term, with the time of each node's first claim, in chronological order.
     leaders: BTreeMap<u64, Vec<(usize, Duration)>>,
-    /// The first report of each committed entry, keyed by log owner and index. Nodes that report a term share one
-    /// replicated log, whose owner is `None`. A node that reports no term may have a log of its own.
+    /// The first report of each committed entry, keyed by log and entry index. Nodes that report a term share one
+    /// replicated log, identified by `None`. A node that reports no term may have a log of its own, identified by
+    /// `Some(node)`.
     committed: BTreeMap<(Option<usize>, u64), CommittedEntry>,
     changed_indices: BTreeSet<u64>,
     first_change: Option<EntryChange>,
@@ -133,8 +134,8 @@ impl ConsensusCheck {
     }
 }
 
-/// Returns whether two reports for the same index describe different entries. An entry is identified by its index and
-/// term, so other fields, such as an "applied" flag, may vary.
+/// Returns whether two reports for the same index describe different entries. If both have a term, only the terms are
+/// compared, so other fields, such as an "applied" flag, may vary. Otherwise the whole entries are compared.
 fn entries_differ(a: &Json, b: &Json) -> bool {
     match (a.get("term"), b.get("term")) {
         (Some(a), Some(b)) => a != b,

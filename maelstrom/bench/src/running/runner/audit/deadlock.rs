@@ -13,7 +13,8 @@ use crate::net::Body;
 /// expiries, but not this long.
 const MIN_WAIT: Duration = Duration::from_secs(3);
 
-/// The maximum number of unanswered requests kept per link. Only the oldest is reported.
+/// The maximum number of unanswered requests kept per link (a sender and a receiver). Only the oldest request is
+/// reported.
 const MAX_REQUESTS_PER_LINK: usize = 32;
 
 /// A request that was delivered but has not been answered.
@@ -105,7 +106,8 @@ impl WaitForGraph {
     }
 }
 
-/// Returns the nodes that left some kind of client request unanswered after the last fault had ended.
+/// Returns the nodes that stopped answering some type of client request: after the last fault, all requests of that
+/// type timed out for at least `MIN_WAIT`, and none was answered later.
 fn stuck_nodes(run: &CompletedRun<'_>) -> BTreeSet<usize> {
     let last_fault_end = run
         .faults

@@ -1,7 +1,7 @@
 //! Detects bugs that Maelstrom's checkers miss. These bugs are reported as warnings and do not change the verdict.
 //!
-//! The audit observes messages and states during the run, so it works on every host and needs no stored files.
-//! `docs/explanations.md` describes the rule behind each warning.
+//! These checks are called the audit. The audit observes messages and node states during the run, so it works for both
+//! real and simulated nodes, and needs no stored files. `docs/explanations.md` describes the rule behind each warning.
 
 mod consensus;
 mod deadlock;
@@ -45,7 +45,7 @@ pub(super) struct Finding {
     /// The index of the affected node, if there is one.
     pub node: Option<usize>,
     pub count: u64,
-    /// The first example, as a sentence without a final period.
+    /// A description of the first occurrence, as a sentence without a final period.
     pub text: String,
 }
 
@@ -139,7 +139,8 @@ impl Audit {
     }
 
     /// Records that an operation completed on `node`. The completion must be the last entry of the history. `past` is
-    /// the causal past of the operation's client.
+    /// the causal past of the operation's client: the requests that may have influenced that client through a chain of
+    /// messages.
     pub fn record_completion(&mut self, node: usize, history: &History, past: &CausalPast) {
         if let Some(completion) = history.iter().next_back() {
             self.side_channels
@@ -202,7 +203,7 @@ impl Audit {
         self.wait_for_graph.forget_node(node);
     }
 
-    /// Returns the safety violations. They hold even if the run did not complete.
+    /// Returns the safety violations. They are valid findings even if the run did not complete.
     pub fn violations(
         &self,
         workload: &str,
@@ -251,7 +252,8 @@ fn has_field(body: &str, name: &Finder<'_>) -> bool {
     name.find(body.as_bytes()).is_some()
 }
 
-/// Returns whether a body is a reply. The body is parsed only if a text search cannot find a numeric `in_reply_to`.
+/// Returns whether a body is a reply, which means that it has a nonzero `in_reply_to`. A text search usually decides
+/// this. The body is parsed only if the field is present but the search cannot extract its number.
 fn is_reply_body(body: &str) -> bool {
     has_field(body, &IN_REPLY_TO)
         && IdField::find(body, &IN_REPLY_TO).map_or_else(|| is_reply(body), |id| id.value != 0)
@@ -265,7 +267,8 @@ struct IdField<'a> {
 
 impl<'a> IdField<'a> {
     /// Finds a field by its quoted name. This searches the text, because parsing every body would make simulations
-    /// several times slower. Returns `None` if the name appears twice, as in a body that wraps another message.
+    /// several times slower. Returns `None` if the field is missing or not a number, or if the name appears twice, as
+    /// in a body that wraps another message.
     fn find(body: &'a str, name: &Finder<'_>) -> Option<IdField<'a>> {
         let start = name.find(body.as_bytes())?;
         let (before, rest) = (&body[..start], &body[start + name.needle().len()..]);

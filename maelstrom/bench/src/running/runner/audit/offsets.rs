@@ -11,9 +11,9 @@ use crate::net::Body;
 use crate::trace::FaultInterval;
 use crate::workload::Settings;
 
-/// The time allowed, in addition to two round trips, for a node to forward an acknowledged commit to the key's owner.
-/// At the official request rate, the workload stops using a key after about a second, so a much longer time would leave
-/// nothing to check.
+/// The time allowed, in addition to two round trips, for a node to forward an acknowledged commit to the node that owns
+/// the key. At the request rate of the Fly.io challenges, the workload stops using a key after about a second, so a
+/// much longer time would leave nothing to check.
 const FORWARDING_TIME: Duration = Duration::from_millis(100);
 
 /// The time allowed for replicating a commit. Because of this delay, an older commit on one node may overwrite a newer
@@ -77,9 +77,9 @@ struct Regression {
 }
 
 pub(super) struct OffsetCheck {
-    /// The time after an acknowledgement at which a node must start listing the committed offset.
+    /// How long after acknowledging a commit a node may still list the previous offset.
     grace_period: Duration,
-    /// The maximum time by which an overwriting commit may be older than the overwritten commit.
+    /// An older commit may overwrite a newer commit if the two are at most this far apart in time.
     reordering_window: Duration,
     pending: BTreeMap<RequestId, PendingRequest>,
     commits: BTreeMap<String, Vec<Commit>>,
@@ -155,8 +155,8 @@ impl OffsetCheck {
         }
     }
 
-    /// Compares a listed offset with the last commit that the same node had acknowledged, and returns the regression,
-    /// if any.
+    /// Compares a listed offset with the last commit that the same node had acknowledged more than `grace_period`
+    /// earlier, and returns the regression, if any.
     fn find_regression(
         &self,
         list_request: &PendingRequest,
@@ -195,8 +195,8 @@ impl OffsetCheck {
     }
 
     /// Returns a finding for each node with a regression, unless a fault can explain the node's first regression.
-    /// During a fault, a node may query a replica or a deposed leader that lacks the commit. The only consequence is
-    /// that consumers read some messages again.
+    /// During a fault, a node may query a replica or a deposed leader that lacks the commit. That is tolerated, because
+    /// the only consequence is that consumers read some messages again.
     pub fn findings(
         &self,
         nodes: &[String],

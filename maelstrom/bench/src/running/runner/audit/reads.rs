@@ -123,8 +123,9 @@ impl<'a> ReadCheck<'a> {
         }
     }
 
-    /// Returns whether a write of transaction `other` may have been applied between two micro-operations of `txn`,
-    /// which read uncommitted allows. A write from another node can arrive at any time.
+    /// Returns whether a write of transaction `other` may have been applied between two micro-operations of `txn`. The
+    /// read-uncommitted isolation level allows that. It is ruled out only if `other` is `txn` itself, or completed
+    /// earlier on the same node, because a write from another node can arrive at any time.
     fn may_interleave(&self, other: &Operation, txn: &Operation) -> bool {
         let invocation_index = self.history.invocation(txn).unwrap_or(txn).index;
         let other_completed_first = self.history.completion(other).is_some_and(|completion| {

@@ -1,9 +1,9 @@
 //! Detects messages that a node keeps resending until the run ends, even though the messages are delivered.
 //!
 //! Heartbeats and periodic gossip also repeat, so a repeated message counts as a retry only in two cases. In the first
-//! case, the message expects a reply that never comes. In the second, many different messages repeat on one link, which
-//! gossip does not cause because each gossip message supersedes the previous one. Identical messages do not count as
-//! retries if each forwards a separate client request.
+//! case, the message expects a reply that never comes. In the second, many different messages repeat on one link (from
+//! one sender to one receiver). Gossip does not cause that, because each gossip message supersedes the previous one.
+//! Identical messages do not count as retries if each forwards a separate client request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
@@ -19,7 +19,8 @@ use super::{
 use crate::net::Body;
 use crate::trace::scalars;
 
-/// The minimum number of deliveries of an endless retry. Duplication and slow replies can explain two or three.
+/// The minimum number of deliveries of an endless retry. Duplication and slow replies can explain two or three
+/// deliveries.
 const MIN_DELIVERIES: u32 = 5;
 
 /// The minimum time between the first and last delivery of an endless retry. This excludes short bursts of identical
@@ -47,7 +48,7 @@ struct Deliveries {
     count: u32,
     first_at: Duration,
     last_at: Duration,
-    /// The message body. It is stored only after the second delivery.
+    /// The message body. It is `None` until the second delivery.
     body: Option<Body>,
     has_id: bool,
     is_answered: bool,
@@ -65,7 +66,7 @@ pub(super) struct RetryCheck {
 }
 
 impl RetryCheck {
-    /// Records a client request.
+    /// Records a client request, so that forwarded copies of the request are not mistaken for retries.
     pub fn record_request(&mut self, at: Duration, id: Option<&IdField<'_>>, body: &Body) {
         self.record_delivery(at, FROM_CLIENTS, id, body);
     }
@@ -140,7 +141,7 @@ impl RetryCheck {
             .filter_map(|(_, request)| Some((request.json()?, request.count)))
             .collect();
         for ((link, _), deliveries) in messages {
-            // Messages to a paused node are delivered, but the node cannot reply.
+            // Ignore retries to a paused node. They are delivered, but the node cannot reply.
             let was_paused = run.faults.iter().any(|fault| {
                 fault.name == "pause"
                     && fault.hits(&nodes[link[1]])
@@ -203,7 +204,8 @@ impl Deliveries {
         2 * forwarded_requests.map(|(_, count)| count).sum::<u32>() >= self.count
     }
 
-    /// Returns whether the message was repeated often, and was still being repeated when the run ended.
+    /// Returns whether the message was repeated often, and was still being repeated at `end`. The last delivery must be
+    /// within three average retry intervals of `end`.
     fn repeats_until(&self, end: Duration) -> bool {
         let duration = self.last_at.saturating_sub(self.first_at);
         self.count >= MIN_DELIVERIES

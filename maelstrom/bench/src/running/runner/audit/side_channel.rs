@@ -1,7 +1,8 @@
 //! Detects values that reached a node although no message could have carried them, for example through a shared file.
 //!
-//! The check uses only the [causal past](CausalPast) of a reply and never the content of messages, so it works for any
-//! encoding. The drawback is that nodes can share state undetected if they also exchange messages often enough.
+//! The check uses only the [causal past](CausalPast) of a reply: the client requests from which a chain of messages
+//! leads to that reply. It never uses the content of messages, so it works for any encoding. The drawback is that nodes
+//! can share state undetected if they also exchange messages often enough.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -31,8 +32,9 @@ pub(super) struct SideChannelCheck {
     writers: foldhash::HashMap<Value, foldhash::HashMap<Value, Vec<Request>>>,
     /// The requests that added to a counter.
     additions: Vec<Request>,
-    /// The vector clock entries (see `Request::entry`) of the nodes whose final counter read has been checked. Only the
-    /// first read per entry is checked, because each check scans all additions.
+    /// The nodes whose final counter read has been checked. Each node is identified by its entry in the vector clock
+    /// (see `Request::entry`), which several nodes share in a large cluster. Only the first read per entry is checked,
+    /// because each check scans all additions.
     checked_entries: BTreeSet<usize>,
     count: u64,
     first: Option<Leak>,
@@ -153,8 +155,8 @@ impl SideChannelCheck {
         }
     }
 
-    /// Finds the first of `values` that was written only outside `past`. Returns a description of the value and one of
-    /// its writes. Values that nobody wrote are skipped, because they indicate a different bug.
+    /// Finds the first of `values` that was written only outside `past`. Returns a description of the value, and one of
+    /// the requests that wrote it. Values that nobody wrote are skipped, because they indicate a different bug.
     fn find_leaked_value<'a>(
         &self,
         key: &Value,
@@ -174,8 +176,8 @@ impl SideChannelCheck {
     }
 
     /// Checks whether a final counter read returned a correct sum that the additions in `past` cannot explain. If so,
-    /// returns a description of the sum and an addition outside `past`. Incorrect sums are left to the workload's
-    /// checker.
+    /// returns a description of the sum, together with an addition outside `past`. Incorrect sums are left to the
+    /// workload's checker.
     fn find_leaked_sum(
         &mut self,
         node: usize,
@@ -204,8 +206,8 @@ impl SideChannelCheck {
             let is_acknowledged = outcome == Some(Kind::Ok);
             add_delta(&mut correct_sums, delta, is_acknowledged);
             if past.includes(addition) {
-                // The reader may not know about an addition on another node, because the messages from that node need
-                // not have included the addition.
+                // An addition on another node is optional in the sum. A chain of messages leads from it to the reader,
+                // but those messages need not have carried the addition.
                 add_delta(
                     &mut explainable_sums,
                     delta,

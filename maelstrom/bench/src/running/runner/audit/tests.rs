@@ -24,8 +24,8 @@ fn warning_texts(findings: Vec<Finding>) -> Vec<String> {
         .collect()
 }
 
-/// Returns the result of `Audit::omissions` for a two-node run. The history is parsed from `text`, and its entries are
-/// spaced `step` apart.
+/// Returns the warnings about events that never happened (`Audit::omissions`) in a two-node run that ends at `end`. The
+/// history is parsed from `text`, and its entries are spaced `step` apart.
 fn omissions(audit: &Audit, text: &str, step: Duration, end: Duration) -> Vec<String> {
     let entries = history(text);
     let history = History::new(entries.iter().cloned().map(|mut entry| {

@@ -19,7 +19,7 @@ const MIN_MISSED_READS: u64 = 10;
 /// typical solutions.
 const REPLICATION_TIME: Duration = Duration::from_secs(2);
 
-/// The fault-free time after a write beyond which even one empty read of the key is reported.
+/// Once this much fault-free time has passed since a write, even one empty read of its key is reported.
 const CONVERGENCE_TIME: Duration = Duration::from_secs(10);
 
 /// An acknowledged write.
@@ -58,9 +58,11 @@ impl MissedReads {
 struct ReadSummary {
     saw_any_write: bool,
     saw_remote_write: bool,
-    /// Reads of keys that had been written on this node.
+    /// Reads of keys that had been written on this node. They are all misses if `saw_any_write` is false, and are
+    /// ignored otherwise.
     local_misses: MissedReads,
-    /// Reads of keys that had been written on another node at least `REPLICATION_TIME` earlier.
+    /// Reads of keys that had been written on another node at least `REPLICATION_TIME` earlier. They are all misses if
+    /// `saw_remote_write` is false, and are ignored otherwise.
     remote_misses: MissedReads,
     /// Reads that returned nothing at least `CONVERGENCE_TIME` after a write to the key.
     overdue_misses: MissedReads,
@@ -125,7 +127,7 @@ fn summarize_reads<'a>(run: &CompletedRun<'a>) -> BTreeMap<&'a str, ReadSummary>
         let reader = readers.entry(node).or_default();
         let written_keys: BTreeSet<&Value> = writes.clone().map(|write| write.key).collect();
         for read in micro_ops(transaction).filter(|micro_op| micro_op.is_read) {
-            // A transaction's own write may hide the writes of other transactions.
+            // Skip keys that this transaction writes, because its own write may hide the writes of other transactions.
             if written_keys.contains(read.key) {
                 continue;
             }
@@ -193,8 +195,9 @@ fn fault_free_intervals(run: &CompletedRun<'_>) -> Vec<Range<Duration>> {
     intervals
 }
 
-/// Returns whether a write had enough time to propagate before a read. That requires one fault-free interval of `age`
-/// plus two round trips between the write and the read. Returns `false` if a kill may have erased the write.
+/// Returns whether a write had enough time to propagate before a read. That requires a fault-free interval between the
+/// write and the read that is longer than `age` plus two round trips. Returns `false` if a kill may have erased the
+/// write.
 fn had_time_to_propagate(
     run: &CompletedRun<'_>,
     fault_free: &[Range<Duration>],

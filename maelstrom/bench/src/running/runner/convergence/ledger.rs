@@ -1,5 +1,5 @@
-//! Tracks the writes made during the run and during the convergence check, and builds the queries that read those
-//! writes back.
+//! Tracks the writes made during the run and during the convergence check, which tests afterwards whether the cluster
+//! has recovered. Also builds the queries that read those writes back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ const FALLBACK_FIRST_KEY: u64 = 1_000_000;
 /// once per key.
 const REGISTERS_PER_REQUEST: usize = 20;
 
-/// The maximum number of registers that are compared. The official tests write about 2,000.
+/// The maximum number of registers that are compared. The tests of the Fly.io challenges write about 2,000 registers.
 const MAX_REGISTERS: usize = 4_000;
 
 /// The number of lists per read request. It equals the maximum length of the workload's transactions.
@@ -29,7 +29,8 @@ const LISTS_PER_REQUEST: usize = 4;
 /// The maximum number of lists to read, taken from the most recent keys. The workload uses ten lists at a time.
 const MAX_LISTS: usize = 12;
 
-/// The maximum number of `lin-kv` keys to read, taken from the most recent keys. The adversary uses two keys.
+/// The maximum number of `lin-kv` keys to read, taken from the most recent keys. The adversary, a fault that sends its
+/// own requests, uses two keys.
 const MAX_KEYS: usize = 2;
 
 /// The writes that have been made so far.
@@ -139,7 +140,7 @@ impl Ledger {
         self.writes.clear();
     }
 
-    /// Returns the lowest key that nobody has written yet.
+    /// Returns the key that `new_key` will reserve next. It is higher than every key used so far.
     pub fn next_key(&self) -> u64 {
         self.next_key
     }
@@ -184,8 +185,8 @@ impl Ledger {
             DataKind::Keys => recent_keys(MAX_KEYS)
                 .iter()
                 .map(|(key, writes)| {
-                    // Check only the last write, because it or a compare-and-set may have overwritten the earlier
-                    // values.
+                    // Check only the last acknowledged write, because the earlier values have been overwritten. A
+                    // compare-and-set may have replaced this value too, so the query only requires the key to exist.
                     let last_index = writes.iter().rposition(|write| write.is_acknowledged);
                     let last_index =
                         last_index.expect("only keys with an acknowledged write are read");

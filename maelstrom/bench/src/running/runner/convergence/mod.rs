@@ -8,8 +8,9 @@
 //! 2. The cluster accepts new writes.
 //! 3. Every node returns the new writes too.
 //!
-//! The check repeats these steps after each [`Outage`] in the plan. It starts only after the run's outcome is complete.
-//! The check's requests do not appear in any history, metric or log, and the check can only add warnings.
+//! The check repeats these steps after each [`Outage`] in the run's plan. An outage is an extra fault that the check
+//! itself injects. The check starts only after the run's outcome is complete. The check's requests do not appear in any
+//! history, metric or log, and the check can only add warnings.
 
 mod ledger;
 mod outage;
@@ -55,7 +56,8 @@ const REAL_TIME_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// check, and most solutions propagate a value within this time.
 const PROPAGATION_TIME: Duration = Duration::from_secs(1);
 
-/// A cluster counts as caught up if its nodes sent no messages for this many seconds before the final phase.
+/// A cluster counts as caught up if its nodes sent no messages for this many seconds before the final phase (the reads
+/// that end a run).
 const IDLE_SECONDS: u64 = 8;
 
 /// The state of the check.
@@ -96,7 +98,8 @@ impl RecoveryPhase {
     }
 }
 
-/// An error that ends the check early, because the check would not add anything to the run's result.
+/// An error that ends the check early, because the check would not add anything to the run's result. The string gives
+/// the reason.
 #[derive(Debug)]
 struct RedundantCheck(&'static str);
 
@@ -157,7 +160,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         let data_kind = DataKind::of(workload)
             .with_context(|| format!("the check does not know the workload {workload}"))?;
         let is_real_time = run.host.is_real_time();
-        // A register write that was never read during the run may only be late, and the check can find out.
+        // A register write that no read returned during the run may be late rather than lost, and the check can find
+        // out which.
         let may_find_late_writes = data_kind == DataKind::Registers && !is_real_time;
         let allows_check = |kind: WarningKind| match kind {
             WarningKind::UnreadableWrites => may_find_late_writes,
@@ -179,7 +183,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
 
         let faults = fault_intervals(history);
         let last_fault_end = faults.iter().map(|fault| fault.to).max();
-        // Allow extra time, because exponential backoff can delay the next retry by the length of the fault.
+        // Extend the stall timeout by the longest fault, because exponential backoff can delay the next retry by the
+        // length of that fault.
         let longest_fault = faults
             .iter()
             .map(|fault| fault.to.saturating_sub(fault.from))
@@ -325,7 +330,7 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         }
     }
 
-    /// Returns whether a value was missing from any node's reply, or no node replied at all.
+    /// Returns whether any query lacks a value in some node's reply, or has no reply at all.
     fn lacks_values(&self, queries: &[Box<dyn Query>]) -> bool {
         queries.iter().any(|query| {
             let deficits = self.nodes.iter().filter_map(|node| query.deficit(*node));
@@ -334,8 +339,9 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
     }
 
     /// Returns whether the final reads missed values because they were stale, and not because replication was slow.
-    /// That is the case if the cluster was idle before the reads and sent messages to serve them, for example to
-    /// `seq-kv`. A later correct read then does not show that the values arrived late.
+    /// That is assumed if the cluster was idle before the reads, so that replication had finished, and then sent
+    /// messages to serve the reads, for example to `seq-kv`, which may return stale values. A later correct read then
+    /// does not show that the values arrived late.
     fn has_stale_reads(&self, outcome: &Outcome) -> bool {
         let Some(started_at) = self.run.final_wait_start else {
             return false;
@@ -403,8 +409,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
         phase: &RecoveryPhase,
         queries: Vec<Box<dyn Query>>,
     ) -> Result<()> {
-        // If the first attempt succeeds, its time is only meaningful if the fault has just ended. Otherwise the cluster
-        // may have recovered much earlier.
+        // A success in the first round of requests measures the recovery time only if that round began right when the
+        // fault ended. If it began later, the cluster may have recovered long before.
         let is_informative = |wait_outcome: &WaitOutcome| match wait_outcome {
             WaitOutcome::Succeeded(timing) => {
                 !timing.is_first_round || timing.at <= phase.started_at
@@ -423,7 +429,8 @@ impl<'h, 'a> ConvergenceCheck<'h, 'a> {
             return Ok(());
         }
 
-        // Stop here in a real-time run, where waiting for a second round of gossip would take too long.
+        // In a real-time run, do not read back new writes to a set or a counter. Waiting for gossip to spread them
+        // would take too long.
         if self.run.host.is_real_time()
             && matches!(self.data_kind, DataKind::Set(_) | DataKind::Counter)
         {

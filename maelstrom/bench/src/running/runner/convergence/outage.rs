@@ -28,15 +28,16 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(20);
 /// The latency between nodes during [`Outage::Lag`].
 const LAG: Duration = Duration::from_millis(600);
 
-/// The number of writes during [`Outage::Lag`], and the time between them. The audit needs 16 different messages on a
-/// link to distinguish endless retries from heartbeats.
+/// The number of writes during [`Outage::Lag`], and the time between them. The runner's retry detection needs 16
+/// different messages on a link to distinguish endless retries from heartbeats.
 const LAG_WRITE_COUNT: usize = 20;
 const LAG_WRITE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The time for which nodes may keep retrying after the last write of [`Outage::Lag`].
 const LAG_RETRY_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// In swarm testing, only one in this many seeds has outages, because outages make a run up to twice as long.
+/// In swarm testing (many short runs, each configured by its seed), only one in this many seeds has outages, because
+/// outages make a run up to twice as long.
 const SEEDS_PER_OUTAGE: u64 = 4;
 
 /// The partition durations to sample from. A duration is listed several times to make it more likely. A 30 s partition
@@ -45,8 +46,9 @@ const PARTITION_SECONDS: [u64; 3] = [2, 2, 30];
 
 /// A fault that is applied to an idle cluster after the run.
 ///
-/// The seed determines the affected minority, which often includes the node that sends the most messages. A two-node
-/// cluster has no minority, so one node is affected and the other is not required to serve requests.
+/// Except for `Lag`, an outage affects a minority of the nodes. The seed determines that minority, which often includes
+/// the node that sends the most messages. A two-node cluster has no minority, so one node is affected and the other is
+/// not required to serve requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Outage {
@@ -67,8 +69,8 @@ pub enum Outage {
 
 impl Outage {
     /// Samples the outages for one seed of a swarm test. Most seeds have no outages. The flags indicate whether the
-    /// nodes are expected to survive partitions and kills. Either flag enables [`Outage::Crash`], because the crashed
-    /// nodes do not have to recover.
+    /// nodes are expected to survive partitions and kills. Either flag enables [`Outage::Crash`]: the crashed nodes
+    /// never return, so to the other nodes a crash looks like a partition.
     pub fn sample(seed: Seed, survives_partitions: bool, survives_kills: bool) -> Vec<Outage> {
         if seed.0 % SEEDS_PER_OUTAGE != SEEDS_PER_OUTAGE - 1 {
             return Vec::new();

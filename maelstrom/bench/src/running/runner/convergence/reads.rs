@@ -14,7 +14,7 @@ struct QueryState {
     query: Box<dyn Query>,
     /// The lowest deficit seen so far for each node. The deficit measures how much is missing from a node's replies.
     lowest_deficit: BTreeMap<usize, u64>,
-    /// The last request to each node, if that request failed.
+    /// The result of the last request to each node, if that request failed.
     failed_requests: BTreeMap<usize, RequestResult>,
 }
 
@@ -23,8 +23,9 @@ impl QueryState {
         self.query.deficit(node) == Some(0)
     }
 
-    /// Returns the nodes that still have to be queried because their answer is incomplete. If redirects are allowed, a
-    /// node that refuses the query is skipped once another node has answered completely.
+    /// Returns the nodes that still have to be queried because their answer is incomplete. With `allows_redirects`, a
+    /// node may refuse the query because another node, such as the leader, is responsible. Such a node is skipped once
+    /// another node has answered completely.
     fn pending_nodes(&self, nodes: &[usize], allows_redirects: bool) -> Vec<usize> {
         let is_served = nodes.iter().any(|node| self.query.deficit(*node).is_some());
         let is_redirecting = |node: usize| {

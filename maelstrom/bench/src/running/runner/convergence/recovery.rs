@@ -1,4 +1,4 @@
-//! The result of the convergence check.
+//! The result of the convergence check, which tests after a run whether the cluster has recovered from its faults.
 
 use std::time::Duration;
 
@@ -30,7 +30,8 @@ impl RecoveryStatus {
     }
 }
 
-/// Describes how a cluster recovered from the faults during the run, and from each later [`Outage`].
+/// Describes how a cluster recovered from the faults during the run, and from each [`Outage`] (an extra fault that is
+/// injected after the run).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recovery {

@@ -1,4 +1,6 @@
-//! Detects nodes that serve some requests, but refuse or ignore most requests although there are no faults.
+//! Detects nodes that serve some requests, but refuse or ignore most requests although there are no faults. In some
+//! workloads, a correct node may redirect a client: it refuses a request because another node, such as the leader, is
+//! responsible.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,17 +15,17 @@ use crate::edn::Value;
 use crate::history::{Kind, Operation};
 use crate::runner::phases::RECOVERY_PERIOD;
 
-/// The minimum number of requests to a node that is needed to compute a failure rate. In challenge 3b, a node gets
-/// about ten requests of each kind in the examined part of a run.
+/// The minimum number of requests to a node that is needed to compute a failure rate. In Fly.io challenge 3b, a node
+/// gets about ten requests of each kind after the first `RECOVERY_PERIOD` of a run, which is not counted.
 const MIN_REQUESTS: u64 = 8;
 
 /// If nodes may redirect clients, the history must contain at least this many requests per node to prove excessive
-/// refusals. With this many requests, the summed success rates of a correct sharded cluster are three standard
-/// deviations above the threshold.
+/// refusals. With this many requests, the per-node success rates of a correct sharded cluster add up to three standard
+/// deviations more than 0.5, the threshold for a warning.
 const MIN_REQUESTS_WITH_REDIRECTS: u64 = 32;
 
-/// The minimum time span that a history must cover to prove excessive refusals. Swarm test runs are shorter, so a node
-/// that sheds load under their request rate and latency is not reported.
+/// The minimum time span that a history must cover to prove excessive refusals. The short randomized runs of a swarm
+/// test stay below it, so a node that sheds load under their request rate and latency is not reported.
 const MIN_WINDOW: Duration = Duration::from_secs(8);
 
 /// The number of requests of each kind that are sent to each node of the idle cluster to confirm a high refusal rate.
@@ -151,9 +153,9 @@ impl<'h> ConvergenceCheck<'h, '_> {
         tally
     }
 
-    /// Returns a description if too many requests were refused in a run without faults. The first seconds are excluded,
-    /// because an election may be in progress. Timeouts are excluded if any reply was late, because the nodes may just
-    /// be slow.
+    /// Returns a description if too many requests were refused in a run without faults. The first `RECOVERY_PERIOD` of
+    /// the run is excluded, because an election may be in progress. Timeouts are excluded if any reply was late,
+    /// because the nodes may just be slow.
     pub(super) fn refusals_in_history(&self, has_late_replies: bool) -> Option<String> {
         let is_long_enough = self.run.plan.settings.time_limit >= RECOVERY_PERIOD + MIN_WINDOW;
         if self.last_fault_end.is_some() || !is_long_enough {

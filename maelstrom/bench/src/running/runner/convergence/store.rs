@@ -17,13 +17,13 @@ pub(super) enum DataKind {
     /// Unique IDs, which cannot be read back.
     Ids,
     /// The state of the `orders` or `leader-election` workload. The workload's final phase already reads this state, so
-    /// only availability is checked.
+    /// the check after the run only tests whether nodes accept requests.
     AvailabilityOnly,
 }
 
 impl DataKind {
-    /// Returns the kind of data that a workload stores, or `None` if the convergence check does not support the
-    /// workload.
+    /// Returns the kind of data that a workload stores, or `None` if the convergence check (the test for recovery after
+    /// a run) does not support the workload.
     pub fn of(workload: &str) -> Option<DataKind> {
         Some(match workload {
             "broadcast" => DataKind::Set("messages"),

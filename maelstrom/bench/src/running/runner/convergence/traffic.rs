@@ -1,4 +1,5 @@
-//! Detects traffic that keeps growing long after the last request, as in a retry storm.
+//! Detects traffic that keeps growing long after the last request, as in a retry storm. Growth is measured over three
+//! consecutive time windows: first over short windows, and then, to confirm it, over long ones.
 
 use std::time::Duration;
 
@@ -7,8 +8,8 @@ use anyhow::Result;
 use super::ConvergenceCheck;
 use crate::runner::WarningKind;
 
-/// The window length, in seconds, for the first test for growth. Three such windows fit into the wait before the final
-/// phase.
+/// The window length, in seconds, for the first test for growth. Three such windows fit into the idle period before the
+/// final phase (the reads that end a run).
 const SHORT_WINDOW_SECS: u64 = 3;
 
 /// The window length, in seconds, for confirming growth. It is long enough to average out gossip that is sent every few
@@ -76,7 +77,8 @@ impl TrafficCounts {
 
 impl ConvergenceCheck<'_, '_> {
     /// Adds a warning if traffic keeps growing while the cluster is idle. A workload without a final phase has no idle
-    /// period to examine. Such a workload is checked only in runs with outages, which take extra time anyway.
+    /// period to examine. Such a workload is checked only in runs with outages (extra faults after the run), which take
+    /// extra time anyway.
     pub(super) async fn check_traffic(&mut self) -> Result<()> {
         let first_second = match self.run.final_wait_start {
             Some(started_at) => started_at.as_secs() + 1,

@@ -1,5 +1,6 @@
-//! Sends the requests of the convergence check, and decides how long to keep retrying. The check keeps waiting as long
-//! as the cluster makes progress.
+//! Sends the requests of the convergence check, which tests after a run whether the cluster has recovered. A wait
+//! repeats rounds of requests until some condition holds. It fails if the cluster makes no progress for the wait's
+//! `stall_timeout`.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -22,8 +23,8 @@ use crate::text::list;
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 
-/// The initial request timeout. With a longer timeout, a single request dropped during an election would dominate the
-/// measured recovery time.
+/// The initial request timeout on a network with low latency. It is short because otherwise a single request dropped
+/// during an election would dominate the measured recovery time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum request timeout. The timeout doubles after each late reply, so that a slow node is not mistaken for an
@@ -59,8 +60,8 @@ impl RequestResult {
             .is_some_and(|reply| reply["type"] == "error")
     }
 
-    /// Returns whether a failed request may have been redirected to another node. That is possible for any reply other
-    /// than a timeout error.
+    /// Returns whether the node may have refused this failed request because another node, such as the leader, is
+    /// responsible. That is possible for any reply other than a timeout error.
     pub fn may_be_redirect(&self) -> bool {
         self.reply.as_ref().is_some_and(|reply| {
             reply["code"].as_i64().map(ErrorCode::from) != Some(ErrorCode::Timeout)

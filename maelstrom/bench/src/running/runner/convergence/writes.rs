@@ -1,4 +1,5 @@
-//! Waits until the cluster accepts new writes.
+//! Waits until the cluster accepts new writes. In some workloads, a correct node may redirect a write: it refuses the
+//! write because another node, such as the leader, is responsible.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,8 +14,8 @@ use crate::history::{Kind, Operation, Process};
 use crate::runner::history_entry;
 use crate::workload::Step;
 
-/// The number of new Kafka keys for which each node commits an offset. With several keys, it is likely that they have
-/// different owners.
+/// The number of new Kafka keys for which each node commits an offset. With several keys, it is likely that the keys
+/// belong to different nodes.
 const COMMITS_PER_NODE: usize = 4;
 
 /// The number of committed offsets to list per request. It is small enough to avoid a timeout even if the node calls a
@@ -67,8 +68,8 @@ impl ConvergenceCheck<'_, '_> {
             if round.failed.is_empty() {
                 return Ok(WaitOutcome::Succeeded(timing));
             }
-            // Require two consecutive rounds with redirects. The writes are sequential, so an election may have ended
-            // in the middle of a round.
+            // Require two consecutive rounds with redirects. The writes are sequential, so if an election ends in the
+            // middle of a round, the refusals before it only look like redirects.
             if !self.is_redirected(&round) {
                 first_redirect_timing = None;
             } else if let Some(first) = first_redirect_timing.replace(timing) {
@@ -89,9 +90,9 @@ impl ConvergenceCheck<'_, '_> {
         }
     }
 
-    /// Returns whether the failures in a round may be redirects to the node that accepted the write. The failing nodes
-    /// count as stuck instead if the program normally accepts writes on every node and several nodes accepted this
-    /// write.
+    /// Returns whether the failures in a round may be redirects to the node that accepted the write. That is plausible
+    /// if exactly one node accepted it. If several nodes did, it is plausible only if the program has never accepted
+    /// writes on all nodes at once.
     fn is_redirected(&self, round: &WriteRound) -> bool {
         let is_plausible = match round.served.len() {
             0 => false,

@@ -36,7 +36,8 @@ impl MaelstromFailure {
             return Some(MaelstromFailure::Node(crash.describe(log.as_deref())));
         }
         // Maelstrom throws `ExceptionInfo` when a node violates the protocol. An error that mentions a working
-        // directory is also about a node, because Maelstrom sets a working directory only for node processes.
+        // directory is also about a node, because Maelstrom sets a working directory only for node processes. A message
+        // without a Java class name is attributed to a node too.
         let is_node_at_fault = exception.starts_with("clojure.lang.ExceptionInfo")
             || exception.contains("(in directory ")
             || strip_class_name(exception) == exception;
@@ -52,8 +53,8 @@ impl MaelstromFailure {
         ))
     }
 
-    /// If the verdict is unknown because a checker threw an exception, returns that failure. Returns `None` if a node
-    /// may have caused the exception.
+    /// If the verdict is unknown because a checker threw an exception, returns that failure. Returns `None` in all
+    /// other cases, and also if a node may have caused the exception.
     pub(super) fn of_results(results: &Value) -> Option<MaelstromFailure> {
         if Verdict::of_results(results) != Verdict::Unknown {
             return None;

@@ -1,5 +1,5 @@
-//! The queries of the convergence check. A query reads from each node, and measures how much of the acknowledged data
-//! is missing from the node's replies.
+//! The queries of the convergence check, which tests after a run whether the cluster has recovered. A query reads from
+//! each node, and measures how much of the acknowledged data is missing from the node's replies.
 
 mod agreement;
 mod log;
@@ -20,7 +20,7 @@ pub(super) use values::{AckedWrite, ReadKind, ValuesQuery};
 #[derive(Clone, Copy)]
 pub(super) struct Write {
     pub node: usize,
-    /// The offset that a log assigned to the write.
+    /// The offset that a Kafka log assigned to the write. `None` in other workloads, or if the offset is unknown.
     pub offset: Option<i64>,
     pub value: i64,
     pub is_acknowledged: bool,
@@ -39,7 +39,8 @@ pub(super) trait Query {
     /// Returns the body of the next request to a node.
     fn request(&self, node: usize) -> Json;
 
-    /// Records a node's reply. Returns `false` if the reply is malformed, and for most error replies.
+    /// Records a node's reply. Returns `false` if the reply is unusable because it is malformed or an error. A
+    /// `key-does-not-exist` error for a `lin-kv` key is usable, because it shows that the key is missing.
     fn observe(&mut self, node: usize, reply: &Json) -> bool;
 
     /// Records a successful read from the run's history.

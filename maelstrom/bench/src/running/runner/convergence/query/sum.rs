@@ -1,4 +1,5 @@
-//! A query for the value of a counter.
+//! A query that reads a counter on each node after a run, and compares the value with the sums that the additions
+//! allow.
 
 use std::collections::BTreeMap;
 

@@ -24,7 +24,8 @@ pub(in super::super) struct AckedWrite {
 pub(in super::super) enum ReadKind {
     /// A set, returned in the named field. A write is visible if the set contains its value.
     Set(&'static str),
-    /// One `lin-kv` register. A write is visible if the key exists.
+    /// One `lin-kv` register. A write is visible if the key exists, whatever its value, because a later operation may
+    /// have replaced the value.
     Key,
     /// Transactional lists. A write is visible if the key's list contains its value.
     Lists,
