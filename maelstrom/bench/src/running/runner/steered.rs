@@ -10,7 +10,7 @@ use anyhow::Result;
 use serde_json::{Value as Json, json};
 
 use super::calls::{CallOutcome, Purpose};
-use super::handling::{LinkPosition, MessageAction, MessageControl};
+use super::message_control::{LinkPosition, MessageAction, MessageControl};
 use super::workers::Worker;
 use super::{Run, WarningKind};
 use crate::edn::Value;

@@ -246,7 +246,7 @@ fn setup_reply_with_extra_field_aborts_run() {
 }
 
 #[test]
-fn late_duplicate_and_stray_replies_are_counted() {
+fn duplicate_and_stray_replies_are_counted() {
     let outcome = run_echo(|msg_id, message, correct_reply| {
         let stray_reply = reply_to(message, json!({ "in_reply_to": null }));
         match msg_id {

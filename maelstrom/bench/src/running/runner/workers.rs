@@ -81,47 +81,55 @@ impl Worker {
 }
 
 impl Run<'_> {
-    /// Starts an operation on the idle worker with index `thread`, which may be an extra worker.
+    /// Starts an operation on the idle worker at `worker_index`, which may be an extra worker.
     pub(super) fn begin_operation(
         &mut self,
-        thread: usize,
+        worker_index: usize,
         at: Duration,
         invocation: Invocation,
     ) -> Result<()> {
-        if thread < self.threads.len() {
-            self.threads.dispatch(Some(thread));
+        if worker_index < self.threads.len() {
+            self.threads.dispatch(Some(worker_index));
         }
         self.record_entry(Operation {
             time: at,
             value: invocation.value.clone(),
             extra: invocation.extra.clone(),
-            ..history_entry(self.process_of(thread), Kind::Invoke, invocation.f.clone())
+            ..history_entry(
+                self.process_of(worker_index),
+                Kind::Invoke,
+                invocation.f.clone(),
+            )
         });
-        self.workers[thread].invocation_index = self.history.len() - 1;
+        self.workers[worker_index].invocation_index = self.history.len() - 1;
         self.audit
-            .record_invocation(self.workers[thread].node, &self.history);
-        if self.workers[thread].connection.is_none() {
+            .record_invocation(self.workers[worker_index].node, &self.history);
+        if self.workers[worker_index].connection.is_none() {
             let endpoint = self.open_client();
             let client = self.plan.workload.client(&self.plan.settings);
-            self.workers[thread].connection = Some(Connection {
+            self.workers[worker_index].connection = Some(Connection {
                 endpoint,
                 client,
                 last_msg_id: 0,
             });
         }
-        let connection = self.workers[thread]
+        let connection = self.workers[worker_index]
             .connection
             .as_mut()
             .expect("just connected");
         let step = connection.client.invoke(&invocation);
-        self.workers[thread].invocation = Some(invocation);
-        self.execute_step(thread, step)
+        self.workers[worker_index].invocation = Some(invocation);
+        self.execute_step(worker_index, step)
     }
 
     /// Continues a worker's operation after its request received a reply or timed out.
-    pub(super) fn continue_operation(&mut self, thread: usize, outcome: CallOutcome) -> Result<()> {
+    pub(super) fn continue_operation(
+        &mut self,
+        worker_index: usize,
+        outcome: CallOutcome,
+    ) -> Result<()> {
         let rules = &self.rules;
-        let worker = &mut self.workers[thread];
+        let worker = &mut self.workers[worker_index];
         if let Some(response_sender) = worker.response_sender.take() {
             respond(response_sender, Response::of(&outcome));
         }
@@ -142,7 +150,7 @@ impl Run<'_> {
             CallOutcome::Reply(body) => {
                 let connection = worker.connection.as_mut().expect("a caller is connected");
                 match connection.client.reply(invocation, &body) {
-                    Ok(step) => return self.execute_step(thread, step),
+                    Ok(step) => return self.execute_step(worker_index, step),
                     Err(malformed) => {
                         let completion = Completion::exception(invocation, &malformed.0);
                         let node = EndpointId::of_node(worker.node);
@@ -173,16 +181,16 @@ impl Run<'_> {
                 Completion::failure(invocation, indefinite_kind, Value::keyword("net-timeout"))
             }
         };
-        self.complete_operation(thread, completion)?;
+        self.complete_operation(worker_index, completion)?;
         if let Some(error_warning) = error_warning {
-            let node = EndpointId::of_node(self.workers[thread].node);
+            let node = EndpointId::of_node(self.workers[worker_index].node);
             self.warn_about(node, WarningKind::ErrorReply, &error_warning);
         }
         Ok(())
     }
 
-    fn execute_step(&mut self, thread: usize, step: Step) -> Result<()> {
-        let worker = &mut self.workers[thread];
+    fn execute_step(&mut self, worker_index: usize, step: Step) -> Result<()> {
+        let worker = &mut self.workers[worker_index];
         let invocation = worker
             .invocation
             .as_ref()
@@ -192,18 +200,18 @@ impl Run<'_> {
                 let connection = worker.connection.as_mut().expect("a caller is connected");
                 connection.last_msg_id += 1;
                 let (endpoint, msg_id) = (connection.endpoint, connection.last_msg_id);
-                let (node, purpose) = (worker.node, Purpose::Operation(thread));
+                let (node, purpose) = (worker.node, Purpose::Operation(worker_index));
                 self.call(endpoint, node, body, msg_id, purpose);
                 return Ok(());
             }
             Step::Ok(value) => Completion::new(Kind::Ok, value),
             Step::Crash => Completion::new(Kind::Info, invocation.value.clone()),
         };
-        self.complete_operation(thread, completion)
+        self.complete_operation(worker_index, completion)
     }
 
-    fn complete_operation(&mut self, thread: usize, completion: Completion) -> Result<()> {
-        let worker = &mut self.workers[thread];
+    fn complete_operation(&mut self, worker_index: usize, completion: Completion) -> Result<()> {
+        let worker = &mut self.workers[worker_index];
         let invocation = worker.invocation.take().expect("an operation ends once");
         let (node, client) = (
             worker.node,
@@ -223,11 +231,11 @@ impl Run<'_> {
             error: completion.error.map(Box::new),
             exception: completion.exception.map(Box::new),
             extra: invocation.extra,
-            ..history_entry(self.process_of(thread), completion.kind, invocation.f)
+            ..history_entry(self.process_of(worker_index), completion.kind, invocation.f)
         };
-        let worker = &mut self.workers[thread];
+        let worker = &mut self.workers[worker_index];
         match &mut worker.process {
-            None => self.threads.release(thread, crashed),
+            None => self.threads.release(worker_index, crashed),
             Some(process) if crashed => {
                 *process = self.threads.new_process(worker.node % self.threads.len());
             }
@@ -238,15 +246,15 @@ impl Run<'_> {
             self.audit
                 .record_completion(node, &self.history, self.net.past(client));
         }
-        match self.workers[thread].probe.take() {
-            Some(probe) => self.end_probe_operation(thread, probe),
+        match self.workers[worker_index].probe.take() {
+            Some(probe) => self.end_probe_operation(worker_index, probe),
             None => Ok(()),
         }
     }
 
-    fn process_of(&self, thread: usize) -> Process {
-        let manual_process = self.workers[thread].process;
-        Process::Client(manual_process.unwrap_or_else(|| self.threads.process(thread)))
+    fn process_of(&self, worker_index: usize) -> Process {
+        let manual_process = self.workers[worker_index].process;
+        Process::Client(manual_process.unwrap_or_else(|| self.threads.process(worker_index)))
     }
 }
 

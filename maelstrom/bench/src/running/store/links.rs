@@ -16,7 +16,7 @@ impl RunDirectory {
         let (Some(root), Some(workload_directory)) = (&self.root, self.path.parent()) else {
             return Vec::new();
         };
-        if self.is_latest.swap(true, Ordering::Relaxed) {
+        if self.has_linked_latest.swap(true, Ordering::Relaxed) {
             return Vec::new();
         }
         write_warnings([

@@ -77,7 +77,7 @@ pub struct RunDirectory {
     /// The open `test.json` file. This process holds a lock on the file while the run is in progress.
     lock: Option<File>,
     /// Whether the `latest` links have already been updated for this run.
-    is_latest: Arc<AtomicBool>,
+    has_linked_latest: Arc<AtomicBool>,
 }
 
 /// The state of a run.
@@ -142,7 +142,7 @@ impl RunDirectory {
             path: path.to_owned(),
             root: None,
             lock: None,
-            is_latest: Arc::default(),
+            has_linked_latest: Arc::default(),
         }
     }
 
@@ -150,7 +150,7 @@ impl RunDirectory {
     pub fn reopen(&self) -> RunDirectory {
         RunDirectory {
             root: self.root.clone(),
-            is_latest: self.is_latest.clone(),
+            has_linked_latest: self.has_linked_latest.clone(),
             ..RunDirectory::open(&self.path)
         }
     }
