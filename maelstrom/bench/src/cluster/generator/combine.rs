@@ -1,4 +1,6 @@
 //! Combinators that build workloads from streams and generators.
+//!
+//! A stream produces operations, and a generator also chooses a thread and a start time for each operation.
 
 use std::time::Duration;
 
@@ -199,8 +201,9 @@ impl<G: Generator> Generator for For<G> {
 /// use eddy_bench::generator::{AnyThread, Invocation, Limit, OncePerThread, Stagger, Then};
 /// use eddy_bench::seed::ChaCha8Rng;
 ///
-/// // Every thread invokes one read, and then fifty `add` operations follow. let read =
-/// OncePerThread::new(Invocation::new("read", Value::Nil)); let add = |_: &mut ChaCha8Rng| Invocation::new("add", 1);
+/// // Every thread invokes one read, and then fifty `add` operations follow.
+/// let read = OncePerThread::new(Invocation::new("read", Value::Nil));
+/// let add = |_: &mut ChaCha8Rng| Invocation::new("add", 1);
 /// let load = Then::new(read, Limit::new(50, Stagger::new(5.0, AnyThread(add))));
 /// # let _: Box<dyn eddy_bench::generator::Generator> = Box::new(load);
 /// ```

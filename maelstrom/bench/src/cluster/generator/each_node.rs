@@ -14,7 +14,7 @@ pub struct EachNode {
 }
 
 impl EachNode {
-    /// Creates a generator that sends `request_for(node)` to each node.
+    /// Creates a generator that sends `request_for(node)` to each node, at most `attempts` times per node.
     pub fn new(
         nodes: &[String],
         attempts: u32,

@@ -20,7 +20,7 @@ pub struct KeyPool {
 pub enum Access {
     /// Read this key.
     Read(u64),
-    /// Write a value to this key. The values written to each key are 1, 2, 3 and so on.
+    /// Write a value. The fields are the key and the value. The values written to each key are 1, 2, 3 and so on.
     Write(u64, u64),
 }
 

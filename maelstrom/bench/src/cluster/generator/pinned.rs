@@ -46,8 +46,8 @@ impl PinnedOperation {
         Invocation::new(self.f.clone(), self.value.clone())
     }
 
-    /// Returns a copy of this operation. If its time is outside `interval`, the copy is moved `margin` further away
-    /// from the interval.
+    /// Returns a copy of this operation whose time is further away from `interval` by `margin`. A time inside the
+    /// interval is not changed.
     pub(crate) fn away_from(
         &self,
         interval: &RangeInclusive<Duration>,
@@ -121,7 +121,7 @@ impl Generator for Pinned {
             return Next::Done;
         };
         let due = Duration::from_millis(next.at_ms);
-        // Wrap the thread number, because shrinking may have reduced the number of threads.
+        // Wrap the thread number, because shrinking (minimizing a failing run) may have reduced the number of threads.
         let thread = next.thread % turn.threads.len();
         if turn.now < due {
             return Next::Wait(Some(due));

@@ -11,7 +11,7 @@ use crate::history::Operation;
 /// regardless of whether the generator uses a rate or precomputed arrival times.
 pub(crate) struct Retimed {
     inner: Box<dyn Generator>,
-    /// The speed of the generator's clock. It is shared, and can change at any time.
+    /// The speed of the generator's clock relative to the run's clock. It is shared, and can change at any time.
     speed: Rc<Cell<f64>>,
     clock: Clock,
 }

@@ -1,4 +1,7 @@
 //! Tracks which client threads are free, and chooses the next thread.
+//!
+//! As in Jepsen, a thread performs its operations as a **process**, the client identity that the history records. After
+//! an operation with an unknown outcome, the thread continues with a new process number.
 
 use rand::RngExt;
 use rand::seq::IteratorRandom;
@@ -15,9 +18,10 @@ pub struct Threads {
     process: Vec<u64>,
     /// The next process number of each thread.
     next_process: Vec<u64>,
-    /// The thread at which the search for a free thread starts. It advances by one on every dispatch, cycling over the
-    /// clients and the nemesis. As in Maelstrom, the cursor does not jump to the chosen thread, so low-numbered threads
-    /// get more work when all threads are free.
+    /// The thread at which the search for a free thread starts. It advances by one on every dispatch, and has one
+    /// position for each client thread and one for the nemesis. As in Maelstrom, the cursor does not jump to the chosen
+    /// thread. At the nemesis's position, the search wraps around to thread 0, so low-numbered threads get more work
+    /// when all threads are free.
     cursor: usize,
 }
 
@@ -149,8 +153,8 @@ impl Threads {
         }
     }
 
-    /// Advances a thread to `process`, which comes from an earlier run. A thread that already has a higher process
-    /// number keeps that number.
+    /// Restores the process number that a thread had in an earlier run, when that run is resumed. A thread that already
+    /// has a higher process number keeps that number.
     pub(crate) fn continue_as(&mut self, thread: usize, process: u64) {
         self.process[thread] = self.process[thread].max(process);
         let next = self.process[thread] + self.len() as u64;
@@ -162,7 +166,8 @@ impl Threads {
         self.process[thread] = self.new_process(thread);
     }
 
-    /// Allocates an unused process number that maps to the same node as this thread.
+    /// Allocates an unused process number that is congruent to `thread` modulo the number of threads. The new process
+    /// therefore talks to the same node as the thread.
     pub(crate) fn new_process(&mut self, thread: usize) -> u64 {
         let next = self.next_process[thread] + self.len() as u64;
         std::mem::replace(&mut self.next_process[thread], next)

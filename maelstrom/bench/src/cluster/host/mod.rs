@@ -57,7 +57,7 @@ pub enum Event {
     },
     /// The deadline passed to [`Host::wait`] was reached.
     TimeReached,
-    /// Another thread woke the host.
+    /// The wait ended early, because another thread woke the host or because new stderr lines are available.
     Woken,
 }
 
@@ -110,11 +110,12 @@ pub trait Host {
     /// Passes a line to a node. Never blocks: lines are buffered until the node reads them.
     fn deliver(&mut self, node: usize, line: Vec<u8>);
 
-    /// Waits for the next event or for the deadline `until`, whichever comes first.
+    /// Waits for the next event or for the deadline `until`, whichever comes first. `None` means no deadline.
     ///
     /// # Errors
     ///
-    /// Returns an error if the run was interrupted, or if an in-process node spins or panics.
+    /// Returns an error if the run was interrupted, or if an in-process node panics or keeps running without letting
+    /// virtual time advance.
     fn wait(&mut self, until: Option<Duration>) -> Result<Event>;
 
     /// Polls for the next event. This is the non-blocking version of [`wait`](Host::wait), for hosts whose nodes can
@@ -156,7 +157,7 @@ pub trait Host {
     /// ignore this call.
     fn set_pace(&mut self, _pace: f64) {}
 
-    /// Clears a pending interrupt, so that the run continues until the next interrupt.
+    /// Clears a pending interrupt (Ctrl-C or SIGTERM), so that the run continues until the next interrupt.
     fn continue_after_interrupt(&mut self) {}
 
     /// Offsets a node's wall clock by `offset_ms` milliseconds. Hosts that cannot change clocks ignore this call.

@@ -20,8 +20,8 @@ pub struct FaultSpec {
     pub label: Cow<'static, str>,
     /// A one-line description of the fault's effect.
     pub description: Cow<'static, str>,
-    /// The `:f` of the history entry that starts the fault, such as `start-partition`. Plots do not distinguish between
-    /// faults that have the same `:f`.
+    /// The `:f` of the history entry that starts the fault, such as `start-partition`. (`:f` is the field that names an
+    /// entry's function.) Plots do not distinguish between faults that have the same `:f`.
     pub start: Cow<'static, str>,
     /// The `:f` of the history entry that stops the fault.
     pub stop: Cow<'static, str>,
@@ -184,7 +184,7 @@ fn built_in_faults() -> Vec<FaultSpec> {
             .recorded_as("bump-clock", "reset-clock")
             .simulated_only(),
         FaultSpec {
-            // The adversary does its own scheduling.
+            // The adversary is always active and ignores the interval, because it schedules its own faults.
             build_schedule: Arc::new(|_| Adversary::new().always()),
             ..FaultSpec::new(Adversary::NAME, Adversary::new).describe(
                 Adversary::NAME,

@@ -19,6 +19,7 @@ pub(super) struct ManualFaults {
     stopped_nodes: BTreeMap<usize, Transition>,
     /// The links that are cut.
     blocked: Blocked,
+    /// The ID of the network fault that cuts the links in `blocked`, or `None` if there is no partition.
     cut: Option<FaultId>,
     loss: Option<Box<dyn Fault>>,
     duplication: Option<Box<dyn Fault>>,
@@ -57,8 +58,9 @@ impl ManualFaults {
         }
     }
 
-    /// Takes over the faults that were active at the end of a history. Faults that affect random messages are stopped
-    /// instead.
+    /// Resumes an earlier run by treating the kills, pauses and partitions that were active at the end of its `history`
+    /// as manual faults. The faults in `RANDOM_FAULTS` are not continued. Returns a stop record for each of those that
+    /// was active.
     pub(super) fn adopt(
         &mut self,
         history: &[Operation],
@@ -187,7 +189,8 @@ impl ManualFaults {
     }
 }
 
-/// The faults that affect random messages. Each pair is a fault's name and the `:f` of its stop entry.
+/// The network faults other than partitions. Each pair is a fault's name and the function (`:f`) of the history entry
+/// that stops the fault.
 const RANDOM_FAULTS: [(&str, &str); 4] = [
     ("delays", "stop-delays"),
     ("duplication", "stop-duplication"),
@@ -195,7 +198,7 @@ const RANDOM_FAULTS: [(&str, &str); 4] = [
     ("loss", "stop-loss"),
 ];
 
-/// Stops the active fault, if any, and starts `fault` in its place unless `probability` is 0.
+/// Stops the fault in `slot`, if any, and starts `fault` in its place unless `probability` is 0.
 fn replace_fault(
     slot: &mut Option<Box<dyn Fault>>,
     probability: f64,

@@ -131,7 +131,7 @@ pub trait Fault {
         Schedule::new(Box::new(self), Timing::Every(interval, duration))
     }
 
-    /// Keeps the fault active for the whole main phase of the run.
+    /// Keeps the fault active for the whole main phase of the run, which precedes recovery and the final operations.
     fn always(self) -> Schedule
     where
         Self: Sized + 'static,
@@ -201,7 +201,8 @@ pub struct Schedule {
     /// The time of the next start or stop, if any.
     next_at: Option<Duration>,
     is_active: bool,
-    /// Whether the latest start of the fault was skipped, which happens when a failing run is shrunk.
+    /// Whether the latest start of the fault was skipped, which happens when faults are removed to minimize a failing
+    /// run.
     is_skipped: bool,
 }
 
@@ -268,7 +269,8 @@ impl Nemesis {
         }
     }
 
-    /// Keeps only the given fault starts, which are identified by their sequence numbers.
+    /// Skips all fault starts except those in `kept_starts`. Starts are numbered from 0 in the order in which they
+    /// occur, across all schedules.
     pub fn keep(self, kept_starts: Kept) -> Nemesis {
         Nemesis {
             kept_starts,
@@ -339,7 +341,8 @@ impl Nemesis {
         self.manual_faults.execute(command, cx)
     }
 
-    /// Takes over the faults that were active at the end of `history`, as if they had been started manually.
+    /// Resumes an earlier run by continuing the faults that were active at the end of its `history`, as if they had
+    /// been started manually.
     pub(crate) fn adopt(
         &mut self,
         history: &[Operation],

@@ -79,8 +79,8 @@ pub(super) fn split_nodes(nodes: &[usize], size: usize) -> Blocked {
     blocked
 }
 
-/// Slides a majority-sized window around the ring. The node in the middle of each window receives messages only from
-/// that window.
+/// Builds a `MajoritiesRing` partition for a small cluster. The nodes form a ring, and each node receives messages only
+/// from a majority-sized window of the ring that is centered on the node.
 fn small_ring(ring: &[usize]) -> Blocked {
     let node_count = ring.len();
     let majority = node_count / 2 + 1;
@@ -100,8 +100,8 @@ fn small_ring(ring: &[usize]) -> Blocked {
         .collect()
 }
 
-/// Repeatedly links the nodes with the lowest degree until every node is linked to a majority. A node counts as linked
-/// to itself.
+/// Builds a `MajoritiesRing` partition for a large cluster. Repeatedly links the nodes with the lowest degree until
+/// every node is linked to a majority. A node counts as linked to itself.
 fn large_ring(node_count: usize, rng: &mut ChaCha8Rng) -> Blocked {
     let majority = node_count / 2 + 1;
     let mut links = LinkGraph::new(node_count);

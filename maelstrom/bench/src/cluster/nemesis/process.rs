@@ -49,7 +49,8 @@ impl fmt::Display for Target {
     }
 }
 
-/// A node state transition: the `:f` of its history entry, the name of the resulting state, and the action to perform.
+/// A node state transition: the function (`:f`) of its history entry, the name of the resulting state, and the action
+/// to perform.
 pub(super) type Transition = (&'static str, &'static str, fn(usize) -> Action);
 
 /// The transitions that kill a node and restart it.

@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::{EndpointId, EventKind, Fate, Message, Net, Role};
 
 impl Net {
-    /// Records a message that was sent in the earlier run.
+    /// Records a message that was sent in the earlier run. `operation` is the history index of the client operation
+    /// that sent the message, if any.
     pub(crate) fn adopt_sent(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
         self.next_id = self.next_id.max(message.id + 1);
         let traffic_kind = self.traffic_kind(message);
@@ -16,7 +17,9 @@ impl Net {
         }
     }
 
-    /// Records the fate of a message from the earlier run.
+    /// Records the fate (such as received or lost) of the message with this `id` from the earlier run. A receipt is
+    /// counted in the journal only if `message` is given. In all other cases, the fate is only written to the message
+    /// log.
     pub(crate) fn adopt_ended(
         &mut self,
         at: Duration,

@@ -18,7 +18,8 @@ pub(super) fn queued_bytes(body: &Body) -> usize {
 }
 
 impl Net {
-    /// Fails if the queued messages exceed [`BACKLOG_BYTES`]. Most calls return immediately.
+    /// Returns an error if the queued messages exceed [`BACKLOG_BYTES`]. The backlog is measured only after every
+    /// `MEASUREMENT_INTERVAL_BYTES` of sent messages, so most calls return immediately.
     pub(crate) fn check_backlog(&mut self) -> Result<()> {
         if self.unmeasured_bytes < MEASUREMENT_INTERVAL_BYTES {
             return Ok(());

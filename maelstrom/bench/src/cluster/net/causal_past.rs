@@ -2,12 +2,12 @@
 
 use std::rc::Rc;
 
-/// The maximum length of a [`CausalPast`]. In larger clusters, several nodes share an entry, which bounds the cost per
-/// message.
+/// The maximum length of a [`CausalPast`]. In a cluster with more nodes than this, several nodes share an entry, which
+/// bounds the cost per message.
 const MAX_ENTRIES: usize = 64;
 
-/// A vector clock with one entry per node. The entry is an exclusive upper bound on history indices: the clock's owner
-/// may know of any request to that node with a lower index.
+/// A vector clock with one entry per node. The clock belongs to an endpoint or a message, its **owner**. A node's entry
+/// is a history index: every client request to that node with a lower index may have influenced the owner.
 ///
 /// The clock ignores the content of messages, so it overapproximates. If it does not [include](CausalPast::includes) an
 /// operation, no chain of delivered messages leads from that operation to the clock's owner.

@@ -41,7 +41,8 @@ impl DroppedMessages {
     }
 
     /// Calls `arrival_time` for each dropped message, oldest first. If the closure returns a time on the network's
-    /// clock, the message is delivered at that time, regardless of faults.
+    /// clock, the message is delivered at that time, regardless of faults. If it returns `None`, the message stays
+    /// available for a later call.
     pub fn deliver_late(
         &mut self,
         mut arrival_time: impl FnMut(&DroppedMessage) -> Option<Duration>,

@@ -26,15 +26,16 @@ pub(super) struct Endpoint {
     pub(super) counts_as_client: bool,
     pub(super) inbox: BinaryHeap<Envelope>,
     pub(super) pump: Pump,
-    /// The operations that may have influenced this endpoint. A kill does not reset it, because a node may have a disk.
+    /// The client operations that may have influenced this endpoint. Killing a node does not clear this field, because
+    /// the node may have persisted their effects.
     pub(super) causal_past: CausalPast,
 }
 
-/// The state of an endpoint's receive loop.
+/// The state of an endpoint's receive loop, which moves (pumps) messages from the inbox to the endpoint one at a time.
 pub(super) enum Pump {
     /// Takes the next message as soon as there is one.
     Ready,
-    /// Holds a message until it is due.
+    /// Holds a message until the given time, when it is due.
     Sleeping(Duration, Envelope),
     /// Queues incoming messages. This is the state of a client without a pending call.
     Stopped,
@@ -44,7 +45,7 @@ pub(super) enum Pump {
     Gone,
 }
 
-/// A queued message, ordered by deadline and then by send order.
+/// A queued message, ordered by its deadline (the time at which it should arrive) and then by send order.
 pub(super) struct Envelope {
     pub(super) deadline: Duration,
     pub(super) sequence: u64,

@@ -68,12 +68,13 @@ pub struct Faults {
     link_faults: BTreeMap<FaultId, LinkFault>,
     next_id: u64,
     counts: FaultCounts,
-    /// The messages that faults may affect. All other messages are spared.
+    /// The messages that faults may affect, numbered by `affected_count`. All other messages are **spared**: they are
+    /// delivered normally. Sparing messages serves to minimize a failing run.
     eligible_messages: Kept,
     affected_count: u64,
     intervention: Option<Intervention>,
     pub(super) dropped: DroppedMessages,
-    /// The lowest ID of a message that a partition may drop while it is in flight.
+    /// A partition may drop a message in flight only if the message's ID is at least this value.
     pub(super) first_droppable_id: u64,
     /// The time at which the history began, on the network's clock.
     pub(super) origin: Duration,
@@ -106,13 +107,13 @@ impl Faults {
         self.link_faults.clear();
     }
 
-    /// Returns how many messages were affected so far.
+    /// Returns how many messages each kind of fault has affected so far, excluding spared messages.
     pub fn counts(&self) -> FaultCounts {
         self.counts
     }
 
-    /// Restricts faults to the messages in `kept`, and spares all others. Messages are numbered in the order in which
-    /// faults affect them.
+    /// Restricts faults to the messages in `kept`, and spares all others. Each time that a fault selects a message, the
+    /// message gets the next number, even if it is then spared.
     pub fn keep(&mut self, kept: Kept) {
         self.eligible_messages = kept;
     }
@@ -123,7 +124,8 @@ impl Faults {
         self.intervention = Some(intervention);
     }
 
-    /// Returns the messages that were dropped while the network [intercepted](super::Net::intercept) them.
+    /// Returns the messages that were dropped while [interception](super::Net::intercept) was on. The adversary, a
+    /// fault that reacts to the run, can still deliver them late.
     pub(crate) fn dropped(&mut self) -> &mut DroppedMessages {
         &mut self.dropped
     }
@@ -149,7 +151,7 @@ impl Faults {
         self.intervention == Some(Intervention::Deliver(message.id)) || self.are_suspended(now)
     }
 
-    /// Returns how many times a fault affected a message, including spared messages.
+    /// Returns how many times a fault selected a message, whether or not the message was then spared.
     pub fn affected_count(&self) -> u64 {
         self.affected_count
     }

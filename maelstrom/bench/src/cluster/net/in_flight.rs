@@ -1,9 +1,10 @@
 //! Messages that are delivered independently of each other, in any order.
 //!
 //! Maelstrom's network delivers one message at a time to each endpoint, so a message can wait behind a later message,
-//! and many delivery orders never occur. Here each message between servers has its own arrival time. The holder of a
-//! run's [`InFlight`] can also list the messages in flight, and deliver, hold or drop each message by its sequence
-//! number. Live clusters and the exhaustive search rely on this.
+//! and many delivery orders never occur. Here each message between servers (nodes and services) has its own arrival
+//! time. The holder of a run's [`InFlight`] can also list the messages in flight, and deliver, hold or drop each
+//! message by its sequence number. Interactively controlled clusters and the exhaustive search of delivery orders rely
+//! on this.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -137,7 +138,8 @@ impl InFlight {
         messages.insert(due, message);
     }
 
-    /// Returns the arrival time of the next message.
+    /// Returns the arrival time of the next message that is not held. If there is none but a manually dropped message
+    /// has yet to be recorded, returns zero, so that the network records the drop immediately.
     pub(super) fn next_due(&self) -> Option<Duration> {
         let messages = self.0.borrow();
         let next = messages.due.first().map(|(due, _)| *due);

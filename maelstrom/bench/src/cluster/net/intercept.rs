@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use super::{Fate, InFlight, Message, Net};
 
-/// The minimum latency while an adversary is active. The adversary recognizes a broadcast only when it sees the second
-/// message, and the first message must still be in flight at that point.
+/// The minimum latency while an adversary is active. The adversary recognizes a broadcast only when it sees the
+/// broadcast's second message. The first message must still be in flight at that point, so that the adversary can
+/// intercept it.
 const INTERCEPT_DELAY: Duration = Duration::from_millis(2);
 
 impl Net {
     /// Turns interception on or off. While it is on, partitions drop messages on arrival instead of when they are sent,
-    /// and dropped messages are kept for late delivery. The first call also switches the network to reordering mode
-    /// permanently.
+    /// and dropped messages are kept for late delivery. The first call also switches the network permanently to
+    /// reordering mode, in which each message between servers is delivered independently.
     pub(crate) fn intercept(&mut self, is_intercepting: bool) {
         self.is_intercepting = is_intercepting;
         self.in_flight.get_or_insert_default();
@@ -28,7 +29,8 @@ impl Net {
         }
     }
 
-    /// Removes the next late or in-flight message that is due by `now`, and returns it with its arrival time.
+    /// Removes the next message that is due by `now`, and returns it with its arrival time. Dropped messages that the
+    /// adversary delivers late take precedence over the messages in `in_flight`.
     pub(super) fn take_due(
         &mut self,
         in_flight: &InFlight,

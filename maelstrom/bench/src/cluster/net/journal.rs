@@ -93,7 +93,7 @@ pub struct Journal {
     /// The names of all endpoints, including unregistered endpoints.
     names: Vec<Rc<str>>,
     pub(super) origin: Duration,
-    /// The log to which every message is written, regardless of `recording`.
+    /// The message log, if any. It is separate from the in-memory `events`, and `recording` does not limit it.
     pub(super) log: Option<MessageLog>,
 }
 
@@ -146,7 +146,7 @@ impl Journal {
         }
     }
 
-    /// Writes a message's fate to the log, if there is a log.
+    /// Writes a message's fate, such as received or lost, to the log, if there is a log.
     pub(super) fn log_fate(&mut self, at: Duration, id: u64, fate: Fate) {
         if let Some(log) = &mut self.log {
             log.write_fate(at, id, fate);

@@ -11,7 +11,8 @@ use serde_json::value::RawValue;
 use super::CausalPast;
 use crate::edn::{json_text, write_fields};
 
-/// An endpoint of the network. Nodes come first: node *i* of the run is endpoint *i*.
+/// An endpoint of the network. An endpoint is a node, a service or a client. Nodes have the lowest IDs: node *i* of the
+/// run is endpoint *i*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EndpointId(pub u32);
 
@@ -80,7 +81,7 @@ pub struct Message {
 }
 
 impl Message {
-    /// Creates a message with an empty causal past.
+    /// Creates a message that no client operation has influenced.
     pub(crate) fn new(id: u64, src: EndpointId, dest: EndpointId, body: Body) -> Message {
         Message {
             id,
@@ -171,8 +172,9 @@ pub fn parse_line(line: &str) -> Result<ParsedLine<'_>, String> {
     })
 }
 
-/// Escapes the control characters in a line's strings, as JSON requires. Returns `None` if there are none. Maelstrom
-/// accepts them unescaped, and shell scripts and C programs often write a raw tab.
+/// Escapes the control characters in a line's strings, as JSON requires. Returns `None` if there are none. This repair
+/// is needed because Maelstrom accepts unescaped control characters, and shell scripts and C programs often write a raw
+/// tab.
 pub fn with_escapes(line: &str) -> Option<String> {
     let (mut text, mut in_string, mut is_escaped) = (String::new(), false, false);
     let mut has_control_chars = false;

@@ -10,9 +10,10 @@
 //! ```
 //!
 //! Each event starts with its time and the message's ID. A send event continues with the sender, the receiver, the
-//! operation that caused the message (or `null`) and the body. A receive event has no further fields. Any other event
-//! continues with the message's [`Fate`]. Times are in microseconds since the network started, and `origin` is the time
-//! at which the history began. If a run is killed, its log lacks only the last fraction of a second.
+//! history index of the operation that caused the message (or `null`) and the body. A receive event has no further
+//! fields. Any other event continues with the message's [`Fate`]. Times are in microseconds since the network started,
+//! and `origin` is the time at which the history began. If a run is killed, its log lacks only the last fraction of a
+//! second.
 //!
 //! The log stops recording new messages when it reaches [`RECORDED_MESSAGES`](crate::limits::RECORDED_MESSAGES) or
 //! [`RECORDED_MESSAGE_BYTES`](crate::limits::RECORDED_MESSAGE_BYTES). After that, it records only the fates of earlier
@@ -200,7 +201,8 @@ impl MessageLog {
         self.push_number(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
     }
 
-    /// Writes a number. Using `write!` would raise the cost of logging from 0.2 µs to 0.3 µs per message.
+    /// Writes a number with `itoa`. Using `write!` instead would raise the cost of logging from 0.2 µs to 0.3 µs per
+    /// message.
     fn push_number(&mut self, number: u64) {
         self.push_str(itoa::Buffer::new().format(number));
     }

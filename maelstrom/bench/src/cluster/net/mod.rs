@@ -5,12 +5,13 @@
 //! network serves real processes and simulated nodes.
 //!
 //! As in Maelstrom, each endpoint receives through a single receive loop, called its **pump**. The pump takes the
-//! message with the earliest deadline, checks whether a partition drops it, sleeps until it is due, and delivers it.
-//! While the pump sleeps, nothing else reaches the endpoint, not even a client's request, although client links have no
-//! latency. This behavior is reproduced because it affects the metrics.
+//! message with the earliest deadline (scheduled arrival time), checks whether a partition drops it, sleeps until the
+//! deadline, and delivers the message. While the pump sleeps, nothing else reaches the endpoint, not even a client's
+//! request, although client links have no latency. Eddy reproduces this behavior because it affects metrics such as
+//! operation latency.
 //!
-//! Where the metrics do not matter, [`Net::reordering`] delivers the messages between servers independently, so that
-//! every delivery order is possible. See [`InFlight`].
+//! Where the metrics do not matter, [`Net::reordering`] delivers the messages between servers (nodes and services)
+//! independently, so that every delivery order is possible. See [`InFlight`].
 
 mod adopted;
 mod backlog;
@@ -85,7 +86,7 @@ pub struct Net {
     ready_messages: VecDeque<(EndpointId, Message)>,
     /// The messages in flight between servers, if they are delivered independently.
     in_flight: Option<InFlight>,
-    /// Whether an adversary is active; see [`Net::intercept`].
+    /// Whether an adversary, a fault that intercepts messages in flight, is active; see [`Net::intercept`].
     is_intercepting: bool,
     /// The number of bytes sent since the backlog was last measured.
     unmeasured_bytes: usize,
@@ -183,8 +184,9 @@ impl Net {
         &self.endpoints[id.index()].causal_past
     }
 
-    /// Records that `author` wrote the next message from `src`. A node that forwards a request may keep the original
-    /// sender, but the message still carries the forwarding node's causal past.
+    /// Records that the next message with sender `src` was really written by `author`. This happens when a node
+    /// forwards a request and keeps its original sender. The operations that may have influenced `author` are then
+    /// considered to have influenced `src` and its message too.
     pub(crate) fn note_author(&mut self, author: EndpointId, src: EndpointId) {
         if author != src {
             let past = self.past(author).clone();
@@ -232,7 +234,7 @@ impl Net {
         self.journal.log = Some(log);
     }
 
-    /// Records in the message log that the history begins at `origin`.
+    /// Records that the history of client operations begins at `origin`, a time since the network started.
     pub fn begin_history(&mut self, origin: Duration) {
         self.faults.borrow_mut().origin = origin;
         if let Some(log) = &mut self.journal.log {
@@ -338,7 +340,8 @@ impl Net {
     }
 
     /// Marks a node as up again. As on a real network, messages that are still in flight reach its new process. The
-    /// pump resumes only when the next message is sent to the node, so the `init` message arrives first.
+    /// pump resumes only when the next message is sent to the node. That message is the node's `init` request, which
+    /// therefore arrives before the older messages.
     pub fn bring_up(&mut self, now: Duration, id: EndpointId) {
         let endpoint = &mut self.endpoints[id.index()];
         let (pending, lost): (Vec<Envelope>, Vec<Envelope>) = std::mem::take(&mut endpoint.inbox)
@@ -429,8 +432,8 @@ impl Net {
         if let Some(in_flight) = &self.in_flight
             && self.traffic_kind(&message) == Traffic::Server
         {
-            // A partition drops messages when they are sent. While an adversary is active, they are dropped on arrival
-            // instead.
+            // In reordering mode, a partition drops messages when they are sent. While an adversary is active, they are
+            // dropped on arrival instead.
             if !self.is_intercepting && self.faults.borrow_mut().is_partitioned(now, &message) {
                 self.journal.log_fate(now, message.id, Fate::Partitioned);
             } else {

@@ -214,7 +214,8 @@ fn loss_and_duplication_rates_match_their_probabilities() {
     );
 }
 
-/// Returns the same network as [`net`], with reordering enabled.
+/// Returns the same network as [`net`] in reordering mode, in which each message between servers is delivered
+/// independently.
 fn reordering_net() -> (Net, [EndpointId; 4], InFlight) {
     let (net, ids) = net();
     let in_flight = InFlight::default();

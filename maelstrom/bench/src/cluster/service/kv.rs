@@ -29,7 +29,7 @@ enum Action {
         from: Json,
         to: Json,
         create_if_not_exists: bool,
-        /// Whether the text of error 22 prints `from` as EDN, with strings in quotes.
+        /// Whether the error message for a mismatch (code 22) prints `from` as EDN, with strings in quotes.
         quotes_strings: bool,
     },
 }

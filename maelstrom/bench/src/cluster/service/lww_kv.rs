@@ -16,8 +16,8 @@ use crate::seed::ChaCha8Rng;
 #[non_exhaustive]
 pub enum Merges {
     /// Every merge is lost, so the replicas never converge and a read may be stale at any time. This matches Maelstrom,
-    /// which stores the merged state but then applies the request to the pre-merge state and stores that result
-    /// instead.
+    /// which merges the replicas on every request, but then overwrites the merged state with the result of applying the
+    /// request to the pre-merge state.
     #[default]
     Lost,
     /// A merge is kept unless its destination replica also serves the request. This seems to be what Maelstrom's code

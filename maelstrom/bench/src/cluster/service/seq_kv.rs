@@ -1,12 +1,14 @@
 //! `seq-kv`: all requesters see the same sequence of states, but each requester may lag behind.
 //!
-//! The store's states are numbered, starting with the empty state 0. Each requester has an index, which is the number
-//! of the last state that it saw. The requester's next request is evaluated on a random state between that index and
-//! the newest state. If the request would change that state, the request is evaluated again on the newest state and
-//! creates a new state. All changes therefore have a total order, and a requester sees its own changes.
+//! The store's states are numbered, starting with the empty state 0. Each requester (a node that uses the store) has an
+//! **index**, which is the number of the last state that it saw. The requester's next request is evaluated on a random
+//! state between that index and the newest state. If the request would change that state, the request is evaluated
+//! again on the newest state and creates a new state. All changes therefore have a total order, and a requester sees
+//! its own changes.
 //!
-//! Only the newest [`RETAINED_STATES`] states are kept, in a ring buffer. As in Maelstrom, if a requester lags further
-//! behind, its index wraps around to newer states. Such a requester may see the store go backward.
+//! Only the newest [`RETAINED_STATES`] states are kept, in a ring buffer. As in Maelstrom, the number of a discarded
+//! state refers to the newer state that now occupies its slot. A requester that lags that far behind may therefore see
+//! a recent state first and an older state afterward.
 //!
 //! All states share one multiversion store. Each key keeps every value that is visible in a retained state, with the
 //! number of the state that wrote it. A request costs O(log keys).

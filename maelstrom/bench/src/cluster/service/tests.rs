@@ -31,6 +31,7 @@ impl<S: Service + Default> TestClient<S> {
         response.unwrap_or_else(|| panic!("no response to {body}"))
     }
 
+    /// Reads a key. Returns its value, or the error code if the read fails. Code 20 means that the key does not exist.
     fn read(&mut self, requester: &str, key: impl Into<Json>) -> Json {
         let response = self.request(requester, json!({ "type": "read", "key": key.into() }));
         match response["type"].as_str() {
@@ -44,7 +45,8 @@ impl<S: Service + Default> TestClient<S> {
         assert_eq!(self.request(requester, body), json!({ "type": "write_ok" }));
     }
 
-    /// Performs a compare-and-set. Returns 0 if it succeeded, and the error code otherwise.
+    /// Performs a compare-and-set. Returns 0 if it succeeded, and otherwise the error code: 20 for a missing key, or 22
+    /// for a value that does not match `from`.
     fn cas(
         &mut self,
         requester: &str,
@@ -59,6 +61,7 @@ impl<S: Service + Default> TestClient<S> {
 }
 
 impl TestClient<LwwKv> {
+    /// Creates a client of an `lww-kv` whose replicas merge. By default, merges are lost, as in Maelstrom.
     fn merging(seed: u64) -> TestClient<LwwKv> {
         TestClient {
             service: LwwKv::new(Merges::Kept),

@@ -84,7 +84,7 @@ pub enum Command {
     },
     /// Ends all network faults. Killed or paused nodes are unaffected.
     Heal,
-    /// Holds a message between servers until it is delivered manually.
+    /// Holds a message between servers (nodes and services) until it is delivered manually.
     Hold {
         /// The message.
         message: MessageName,
@@ -108,7 +108,8 @@ pub enum Command {
     },
     /// Delivers the oldest message in flight between servers.
     Step,
-    /// Sets the rate at which the workload generates operations, in the same unit as [`Workload::traffic`].
+    /// Sets the rate at which the workload generates operations, in the unit of [`Workload::traffic`], which is usually
+    /// operations per second.
     ///
     /// [`Workload::traffic`]: crate::workload::Workload::traffic
     Traffic {

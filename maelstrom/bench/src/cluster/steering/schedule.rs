@@ -20,8 +20,8 @@ pub struct ScheduledCommand {
 impl ScheduledCommand {
     /// Formats the command as a line of a schedule, without the line break.
     pub fn to_line(&self) -> String {
-        // Round to microseconds, because the live page of a simulated cluster uses that precision. Coarser times would
-        // not replay exactly.
+        // Round to microseconds, because the web page that controls a live simulated cluster issues commands with that
+        // precision. Coarser times would not replay exactly.
         let at = (self.at.as_secs_f64() * 1e6).round() / 1e6;
         let command = serde_json::to_string(&self.command).expect("a command is plain data");
         format!("{{\"at\":{at},{}", &command[1..])
@@ -53,7 +53,7 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Creates a schedule from a list of commands.
+    /// Creates a schedule from a list of commands. Commands that hold or drop a message are moved to time 0.
     pub fn new(commands: impl IntoIterator<Item = ScheduledCommand>) -> Schedule {
         // In a replay, a message may be sent earlier than in the original run. Holds and drops are therefore registered
         // at time 0, and take effect when the message is sent.
@@ -87,8 +87,9 @@ impl Schedule {
         }
     }
 
-    /// Makes the run use Maelstrom's network, so that its metrics are comparable with an unscheduled run's metrics. By
-    /// default, a run with a schedule delivers each message independently, as a live cluster does.
+    /// Makes the run deliver messages as Maelstrom does, one at a time per receiver, so that its metrics are comparable
+    /// with those of a run without a schedule. By default, a run with a schedule delivers each message independently,
+    /// as an interactive run does.
     ///
     /// # Errors
     ///

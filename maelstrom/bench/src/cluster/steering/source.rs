@@ -1,4 +1,4 @@
-//! The sources of a run's commands.
+//! The sources of the commands that control a run in progress.
 
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
@@ -54,7 +54,8 @@ pub enum Response {
 pub struct Person(Receiver<Given>);
 
 impl Person {
-    /// Creates the source and its sender. The caller must wake the host after each send.
+    /// Creates the source and its sender. After each send, the caller must wake the host that runs the nodes, so that
+    /// the run notices the command.
     pub fn new() -> (Sender<Given>, Person) {
         let (sender, receiver) = channel();
         (sender, Person(receiver))

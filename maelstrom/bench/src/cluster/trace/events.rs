@@ -51,7 +51,7 @@ pub enum MessageEvent<'a> {
         at: i64,
         /// The message's ID.
         id: u64,
-        /// Its fate.
+        /// What happened to the message.
         fate: Fate,
     },
 }

@@ -25,7 +25,8 @@ const IRREGULAR_KINDS: [FaultKind; 4] = [
 /// The name of a fault, and the `:f` of the entries that start and repair it.
 type FaultKind = (&'static str, &'static str, &'static str);
 
-/// The kinds of faults in legend order, with their colors. User-defined faults come last.
+/// The kinds of faults with their colors, in the order of plot legends. User-defined faults are not listed, and sort
+/// after these kinds.
 pub const COLOURS: [(&str, &str); 9] = [
     ("partition", "#E9DCA0"),
     ("kill", "#E9A4A0"),
@@ -103,13 +104,13 @@ impl FaultInterval {
 /// The faults of a run so far.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    /// The intervals that later entries can still change.
+    /// The intervals that later entries can still change: those of active faults and of faults that were just repaired.
     intervals: Vec<FaultInterval>,
     /// The completed intervals. They are kept separately so that the cost of processing an entry does not grow with the
     /// length of the run.
     completed: Vec<FaultInterval>,
-    /// The nemesis records each action in two entries: a request and a result. If the last entry was a request, this
-    /// field holds its `:f` and index.
+    /// The function (`:f`) and index of the last nemesis entry, if it was a request. The nemesis records each action in
+    /// two entries: a request and a result.
     pending_request: Option<(String, usize)>,
     /// For each kind, the number of starts minus the number of repairs.
     active_counts: BTreeMap<String, usize>,
@@ -169,6 +170,8 @@ impl Faults {
         }
     }
 
+    /// Processes an entry that repairs the fault `name`. If `entry` is a result, `request` is the index of the matching
+    /// request entry. If `entry` is itself the request, `request` is `None`.
     fn end_fault(&mut self, name: &str, entry: &Operation, request: Option<usize>) {
         // End a kill or a pause per node, because one node can be restarted or resumed while others are still stopped.
         let targets_nodes = |fault: &FaultInterval| {
@@ -244,7 +247,7 @@ pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     faults.intervals(end)
 }
 
-/// Returns the nodes in a fault's record, which maps each node to its new state.
+/// Returns the nodes in a fault's record. The record maps each node to its new state, as in `{"n1" :killed}`.
 fn affected_nodes(record: &Value) -> Vec<String> {
     let names = record.as_map().into_iter().flatten();
     let names: Vec<String> = names.filter_map(|(node, _)| node_name(node)).collect();

@@ -37,8 +37,8 @@ pub fn timings(history: &History) -> BTreeMap<&str, Vec<Timing>> {
     by_function
 }
 
-/// Returns a chart of the latencies of successful operations, with and without faults. If `f` is given, only operations
-/// with that function name are included.
+/// Returns a chart of the latencies of successful operations, in two groups: operations that overlap a fault, and all
+/// others. If `f` is given, only operations with that function name are included.
 pub fn latencies(
     title: &str,
     history: &History,

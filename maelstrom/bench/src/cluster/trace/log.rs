@@ -18,10 +18,12 @@ use crate::limits::Quota;
 /// The current version of the file format.
 const VERSION: u64 = 1;
 
-/// A line that a node wrote to stderr. `state` lines are recorded as a [`NodeState`](super::NodeState) instead.
+/// A line that a node wrote to stderr. State reports, which are lines such as `state {…}`, are excluded. They are
+/// recorded as a [`NodeState`](super::NodeState) instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {
-    /// The time, in microseconds since the history began. It is negative while nodes start.
+    /// The time, in microseconds since the history began. It is negative during node startup, which precedes the
+    /// history.
     pub at_us: i64,
     /// The ID of the first message sent after this line. It orders the line relative to messages with the same
     /// timestamp.
@@ -49,7 +51,8 @@ impl LogLine {
 pub struct Log {
     /// The lines in chronological order.
     pub lines: Vec<LogLine>,
-    /// Whether the file reached its size limit, so that later lines are only in `node-logs/`.
+    /// Whether the file reached its size limit, in which case later lines are only in the per-node log files in
+    /// `node-logs/`.
     pub is_truncated: bool,
 }
 

@@ -230,7 +230,7 @@ impl MessageTable {
         };
         match fate {
             Fate::Duplicated => row.is_duplicated = true,
-            // A copy that arrives takes precedence over a copy that is lost.
+            // A duplicated message counts as received if any copy arrives, even if another copy was lost.
             Fate::Received if row.received_us.is_none() => {
                 (row.received_us, row.ended_us) = (Some(at), Some(at));
                 row.fate = Some(fate);
@@ -283,14 +283,14 @@ impl MessageTable {
         }
     }
 
-    /// Returns whether a message went from one server to another.
+    /// Returns whether a message went from one server (a node or a service) to another.
     pub(crate) fn is_between_servers(&self, row: &MessageRow) -> bool {
         let mut roles = self.ends(row).into_iter().map(role);
         row.src != row.dest && roles.all(|role| role != EndpointRole::Client)
     }
 
-    /// Returns two maps: from each history process to the name of its client, and from each process to the last node
-    /// that it contacted.
+    /// Returns two maps: from each client process number in the history to the name of its endpoint, such as `c3`, and
+    /// from each process number to the last node that the process contacted.
     pub fn ends_of_processes(&self, history: &History) -> [BTreeMap<u64, &str>; 2] {
         let roles: Vec<EndpointRole> = self.endpoints.iter().map(|name| role(name)).collect();
         let (mut requests, rows) = (BTreeMap::new(), self.rows.iter());

@@ -1,4 +1,5 @@
-//! The adversary's moves and observations, as described in the history.
+//! Extracts the adversary's moves (attack steps) and observations from a history. The adversary is a fault that watches
+//! a run and attacks the apparent leader.
 
 use std::fmt;
 use std::time::Duration;

@@ -75,8 +75,9 @@ impl StateUpdate {
         json
     }
 
-    /// Applies the update to `latest`, and returns the update to store. Regardless of which variant the node reported,
-    /// its first state is stored in full, and a large state that only grew is stored as a change.
+    /// Applies the update to `latest`, and returns the update to store. `latest` is the node's previous state. A node's
+    /// first report is always stored as a full state. A later full state is stored as a change if the state is large
+    /// and only grew.
     pub(crate) fn compact(self, latest: &mut LatestState) -> StateUpdate {
         let is_first = latest.as_str().is_empty();
         let change = match self {

@@ -25,8 +25,8 @@ pub(super) struct NodeLog {
     logged_bytes: u64,
     /// The number of bytes that were left out because the log was full.
     pub(super) omitted_bytes: u64,
-    /// The last lines from the node's current process, oldest first. State reports and lines that merely echo a
-    /// protocol message are excluded.
+    /// The last lines from the node's current process, oldest first. State reports (lines such as `state {…}`) and
+    /// lines that merely echo a protocol message are excluded.
     pub(super) recent_lines: VecDeque<String>,
     /// Detects stack traces in all lines, including lines that did not fit into the log.
     pub(super) traces: TraceDetector,

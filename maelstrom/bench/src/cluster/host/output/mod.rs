@@ -33,11 +33,12 @@ pub(super) struct Outputs {
     nodes: Vec<NodeOutput>,
     /// Whether the nodes' stderr is copied to this process's stderr.
     pub(super) echoes_stderr: bool,
-    /// The total size of all unterminated lines.
+    /// The total size of all unfinished lines, that is, lines whose line break has not arrived yet.
     unfinished_bytes: usize,
     /// The lines of stderr that the runner has not taken yet.
     pending_stderr: Vec<StderrLine>,
-    /// Bounds `pending_stderr`, because a supervised node can write any amount before control returns to the runner.
+    /// Limits the size of `pending_stderr`, because a node that runs in virtual time can write any amount before
+    /// control returns to the runner.
     pending_stderr_quota: Quota,
 }
 

@@ -1,4 +1,5 @@
-//! Detects stack traces on stderr. A node may keep running after an unhandled or logged exception.
+//! Detects stack traces on a node's stderr. A trace may be the only sign of an error, because a node can keep running
+//! after an exception.
 
 use crate::text::{first_chars, repeats_message};
 
@@ -27,8 +28,8 @@ pub(super) struct TraceDetector {
     latest_summary: Option<String>,
     /// Whether the latest trace's error message is still expected on a later line.
     awaits_message: bool,
-    /// The last unindented, nonempty line that is not a state report. If a stack frame follows, this line is the error
-    /// message.
+    /// The last unindented, nonempty line that is neither a state report (`state {…}`) nor an echoed protocol message.
+    /// If a stack frame follows, this line is the trace's error message.
     last_unindented_line: String,
     is_in_stack: bool,
 }
@@ -77,7 +78,7 @@ impl TraceDetector {
         self.latest_summary.as_deref()
     }
 
-    /// Returns the last unindented, nonempty line that is not a state report.
+    /// Returns the last unindented, nonempty line that is neither a state report nor an echoed protocol message.
     pub(super) fn last_unindented(&self) -> Option<&str> {
         Some(self.last_unindented_line.as_str()).filter(|line| !line.is_empty())
     }

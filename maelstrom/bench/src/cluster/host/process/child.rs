@@ -113,7 +113,7 @@ impl Process {
 
     /// Sends SIGKILL to the process and its descendants, without waiting for them to exit.
     pub(super) fn kill(&mut self) {
-        // Look for descendants only while the process is running: once it is reaped, its ID may be reused.
+        // Look for descendants only while the process is running. After it has exited, its ID may be reused.
         let descendants = match self.child.try_wait() {
             Ok(None) => descendants(self.process_group()),
             _ => Vec::new(),
@@ -174,7 +174,7 @@ impl Process {
 }
 
 /// Returns the descendants of a process, even if they have left its process group. This works only on Linux. On other
-/// systems, the [`Reaper`] kills the descendants when the run ends.
+/// systems, the result is empty, and a cleanup script (the [`Reaper`]) kills the descendants when the run ends.
 fn descendants(root: Pid) -> Vec<Pid> {
     let mut pids = Vec::new();
     let mut unvisited = vec![root];

@@ -26,8 +26,8 @@ const DATA_DIR_VAR: &str = "EDDY_DATA_DIR";
 /// The environment variable that asks a node to report its state; see [`NodeState`](crate::trace::NodeState).
 const STATE_VAR: &str = "EDDY_STATE";
 
-/// The environment variable that allows a node to report changes instead of full states. It is always set, because
-/// users may set [`STATE_VAR`] themselves.
+/// The environment variable that allows a node to report changes instead of full states. It is set even if Eddy does
+/// not set [`STATE_VAR`], because users may set `STATE_VAR` themselves.
 const STATE_CHANGES_VAR: &str = "EDDY_STATE_CHANGES";
 
 /// The program that runs as a node, with its arguments.

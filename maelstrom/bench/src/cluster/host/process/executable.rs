@@ -10,8 +10,8 @@ use std::process::{Command, Stdio};
 #[derive(Debug, PartialEq, Eq)]
 struct Target {
     os: &'static str,
-    /// The architecture, or `None` if it does not matter: either the file format alone rules out running the binary, or
-    /// macOS translates the code.
+    /// The architecture, or `None` for Windows and macOS binaries, where it does not matter. Such a binary is ruled out
+    /// by its file format on other systems, and macOS translates code for another architecture.
     arch: Option<&'static str>,
 }
 

@@ -63,8 +63,8 @@ const RESERVED_FDS: u64 = 128;
 pub struct ProcessHost {
     command: Command,
     origin: Instant,
-    /// The run's clock, which drives network latencies, client timeouts, the workload and the history's timestamps. The
-    /// node processes use their own clocks, which never stop.
+    /// The run's clock, which drives network latencies, client timeouts, the workload and the history's timestamps.
+    /// `set_pace` can slow or stop this clock. It does not affect the node processes, which use the system's clocks.
     clock: Clock,
     nodes: Vec<Node>,
     /// Killed processes that have not exited yet. A process can remain in the kernel for a while.
@@ -82,6 +82,7 @@ pub struct ProcessHost {
     interrupts: Interrupts,
     /// The receiving end of the wakeup pipe, or `None` if no other thread can wake the host.
     wake_receiver: Option<WakeReceiver>,
+    /// The script that kills leftover node processes after the run, or `None` if it could not be started.
     reaper: Option<Reaper>,
     /// Whether nodes are asked to report their state.
     watches_states: bool,
@@ -251,7 +252,7 @@ impl ProcessHost {
         Ok(())
     }
 
-    /// Reads one chunk from a pipe. Returns whether more data may be available.
+    /// Reads one chunk from a pipe, and queues the resulting events. Returns whether more data may be available.
     fn read(&mut self, node: usize, pipe: Pipe) -> Result<bool> {
         let now = self.now();
         let Some(process) = &mut self.nodes[node].process else {
@@ -359,8 +360,8 @@ impl Host for ProcessHost {
     }
 
     fn start(&mut self, node: usize) -> Result<()> {
-        // Check for an interrupt here, because thousands of nodes take a while to start. Skip the check for an
-        // interactive cluster, which handles interrupts only while it waits.
+        // Check for an interrupt here, because thousands of nodes take a while to start. Skip the check if the host has
+        // a waker: the cluster is then interactive, and handles interrupts only in `wait`.
         if self.interrupts.arrived() && self.wake_receiver.is_none() {
             return Err(Interrupted.into());
         }
@@ -409,7 +410,8 @@ impl Host for ProcessHost {
             self.check_exits()?;
             if self.events.is_empty() {
                 if until.is_some_and(|until| until <= self.now()) {
-                    // Read output even if the run is always behind schedule.
+                    // The deadline has passed, but poll once without blocking. Otherwise a run that is always behind
+                    // schedule would never read the nodes' output.
                     self.poll(Some(Duration::ZERO))?;
                     return Ok(self.events.pop_front().unwrap_or(Event::TimeReached));
                 }

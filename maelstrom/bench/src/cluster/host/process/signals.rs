@@ -19,8 +19,8 @@ use signal_hook::{flag, low_level};
 /// The period after a signal during which further signals are ignored.
 const DEBOUNCE_WINDOW: Duration = Duration::from_secs(1);
 
-/// The state of the signal handlers. It is global because handlers cannot be removed without leaving the signal
-/// ignored.
+/// The state of the signal handlers. It is global because the handlers stay installed until the process exits. Removing
+/// a handler would not restore the default action, and the signal would then be ignored.
 struct Handlers {
     /// Whether a signal arrived. The signal handler sets this flag directly, so that the flag is already set when an
     /// interrupted system call returns.
@@ -32,6 +32,7 @@ struct Handlers {
 struct State {
     /// The number of live [`Interrupts`] guards.
     guard_count: usize,
+    /// The time of the first signal of the latest shutdown request, or `None` if there has been no request.
     requested_at: Option<Instant>,
     /// Whether the last shutdown request was handled, so that the next signal counts as a first request again.
     is_handled: bool,

@@ -1,4 +1,5 @@
-//! A wrapper around a node's future that can pause the node, stop it if it spins, and record its panic.
+//! A wrapper around a node's future that can pause the node, record its panic, and stop it if it **spins** (keeps
+//! waking up without letting virtual time advance).
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::pin::Pin;
@@ -36,7 +37,7 @@ impl Gate {
 /// Detects a node that spins, that is, keeps waking up without letting virtual time advance.
 #[derive(Default)]
 pub(super) struct SpinDetector {
-    /// The number of times that the clock has advanced.
+    /// The sequence number of the current instant, which is the number of times that the clock has advanced.
     current_instant: Cell<u64>,
     spinning_node: Cell<Option<usize>>,
 }
@@ -62,7 +63,7 @@ pub(super) struct GatedFuture<F> {
     pub(super) heartbeat: Arc<Heartbeat>,
     /// The first panic of any node, with the node's index.
     pub(super) panic: Rc<OnceCell<(usize, String)>>,
-    /// The instant of the last poll.
+    /// The sequence number of the instant in which this future was last polled.
     pub(super) instant: u64,
     /// The number of polls at that instant.
     pub(super) poll_count: u64,

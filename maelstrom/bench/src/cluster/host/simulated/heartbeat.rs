@@ -2,10 +2,11 @@
 //!
 //! A node in an endless loop without `.await` blocks its thread, and nothing can interrupt it. A watchdog thread
 //! therefore monitors all simulated hosts in the process. When a single poll of a node takes too long, the watchdog
-//! reports the node. Once no other simulation is running, the watchdog exits the process, which would otherwise hang.
+//! reports the node. Once all remaining hosts are stuck in this way, the watchdog exits the process, which would
+//! otherwise hang.
 //!
-//! The watchdog counts its checks instead of reading a clock, so that it does not mistake a suspended process for a
-//! hung process.
+//! The watchdog counts its checks instead of reading a clock, so that time during which the whole process is suspended
+//! does not count against a node.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};

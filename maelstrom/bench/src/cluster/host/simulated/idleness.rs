@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Waker;
 
 /// Detects when all tasks are idle. Tokio calls a hook just before it parks its thread and advances the paused clock.
-/// Waking a task from that hook keeps the clock from advancing. Tokio does not document that the hook runs first, so a
-/// test of the simulated host checks this.
+/// Waking a task from that hook keeps the clock from advancing. Tokio does not document that the hook runs before the
+/// clock advances, so a test of the simulated host checks this.
 #[derive(Default)]
 pub(super) struct IdleDetector {
     was_idle: AtomicBool,
@@ -14,13 +14,14 @@ pub(super) struct IdleDetector {
 }
 
 impl IdleDetector {
-    /// Resets the detector and registers `waker`, which is woken the next time that all tasks are idle.
+    /// Resets the detector and registers `waker`, which is woken the next time that all tasks are idle. `None` turns
+    /// detection off.
     pub(super) fn arm(&self, waker: Option<Waker>) {
         self.was_idle.store(false, Ordering::Relaxed);
         *self.waker() = waker;
     }
 
-    /// Records that all tasks are idle.
+    /// Records that all tasks are idle, and wakes the registered waker. Does nothing if no waker is registered.
     pub(super) fn record_idle(&self) {
         if let Some(waker) = self.waker().take() {
             self.was_idle.store(true, Ordering::Relaxed);

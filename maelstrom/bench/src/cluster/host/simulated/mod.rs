@@ -84,7 +84,8 @@ pub struct SimulatedHost {
     names: Vec<String>,
     nodes: Vec<Option<Node>>,
     clock_offsets_ms: Vec<Rc<Cell<i64>>>,
-    /// The number of times that each node has been started. Each start, or incarnation, has its own number and seed.
+    /// The number of times that each node has been started. Each start creates a new **incarnation** of the node, with
+    /// its own number and seed.
     start_counts: Vec<u64>,
     output_receiver: mpsc::UnboundedReceiver<Output>,
     output_sender: mpsc::UnboundedSender<Output>,
@@ -298,7 +299,8 @@ impl Host for SimulatedHost {
 
     #[expect(clippy::print_stderr, reason = "the test harness captures it")]
     fn start(&mut self, node: usize) -> Result<()> {
-        // Compute the incarnation number per node, so that it does not depend on the order in which nodes restart.
+        // Derive the incarnation number from the node's own start count instead of a global counter, so that it does
+        // not depend on the order in which nodes restart.
         let incarnation = node as u64 + self.start_counts[node] * self.names.len() as u64;
         self.start_counts[node] += 1;
         let (input_sender, inbound) = mpsc::unbounded_channel();
@@ -374,7 +376,8 @@ impl Host for SimulatedHost {
         // Ignore the error, which means that the node has just exited.
         let _ = running_node.input_sender.send(line);
         if self.unread_bytes > MAX_UNREAD_BYTES {
-            // Ignore the error, because a spinning node is detected again before time advances.
+            // Ignore the error, which means that a node is in a busy loop. The host detects that loop again before time
+            // advances.
             let _ = self.run_tasks(false);
         }
     }

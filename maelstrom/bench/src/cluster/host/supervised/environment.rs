@@ -18,8 +18,8 @@ use crate::host::{Command, scratch_directory};
 const DATA_MOUNT_POINT: &str = "/eddy-data";
 const TEMP_MOUNT_POINT: &str = "/eddy-tmp";
 
-/// The name prefixes of session variables, which describe a shell, a terminal, or how Eddy was started. These variables
-/// differ between a run and its replay, and do not configure a node.
+/// The name prefixes of session variables, which describe a shell, a terminal, or how Eddy was started. They are
+/// removed from a node's environment, because they differ between a run and its replay, and do not configure a node.
 #[rustfmt::skip]
 const SESSION_PREFIXES: &[&str] = &[
     "SSH_", "TERM_", "TMUX", "ITERM_", "KITTY_", "VSCODE_", "XDG_SESSION_", "MAKEFLAGS", "MAKELEVEL", "MFLAGS",
@@ -32,7 +32,7 @@ const SESSION_NAMES: &[&str] = &["_", "OLDPWD", "SHLVL", "COLUMNS", "LINES", "WI
 /// The environment is padded to a multiple of this number of bytes. Most environments have 2 to 8 KiB.
 const ENVIRONMENT_ALIGNMENT: usize = 16 * 1024;
 
-/// A supervisor with one run's data and temporary directories mounted.
+/// A supervisor, which runs node processes in virtual time, with one run's data and temporary directories mounted.
 pub(super) struct Sandbox {
     pub(super) supervisor: Supervisor,
     _scratch: TempDir,

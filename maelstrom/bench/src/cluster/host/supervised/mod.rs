@@ -31,8 +31,8 @@ use warm_up::warm_up;
 pub use refusal::{CannotSimulate, TooManyMessages};
 
 /// The maximum number of lines that a node may write to stdout in one virtual second. Computation takes no virtual
-/// time, so nothing else slows down a node that floods the network. Every official test stays below a twentieth of this
-/// limit.
+/// time, so nothing else slows down a node that floods the network. Every official challenge test stays below a
+/// twentieth of this limit.
 const MAX_LINES_PER_SECOND: u64 = 100_000;
 
 /// Runs one process for each node, in virtual time. The calling thread is pinned to one core until the host is dropped.
@@ -141,8 +141,8 @@ impl SupervisedHost {
         self
     }
 
-    /// Sets whether threads and goroutines are preempted at locks and writes, as chosen by the seed, so that handlers
-    /// overlap.
+    /// Sets whether a node's threads and goroutines may be preempted at locks and writes, so that its message handlers
+    /// overlap. The seed determines which preemptions occur.
     pub fn preempt(self, preempt: bool) -> SupervisedHost {
         self.sandbox.supervisor.set_preemption(preempt);
         self
@@ -221,7 +221,8 @@ impl Node {
         if self.lines_in_second <= MAX_LINES_PER_SECOND {
             return Ok(());
         }
-        // Report a flood of non-message lines as a bug in the node, because the node would fail in real time too.
+        // If the lines are not messages, report a bug in the node instead of a limitation of the simulator, because the
+        // node would fail in real time too.
         if let Some(line) = lines.first()
             && let Err(parse_error) = parse_line(line)
         {
@@ -274,8 +275,8 @@ impl Host for SupervisedHost {
             return;
         };
         process.write_line(&line, self.now);
-        // Check this node's share of the limit first, which is cheap. The total can exceed the limit only if some node
-        // exceeds its share.
+        // First compare this node's unread input with an equal share of the limit, which is cheaper than summing over
+        // all nodes. The total can exceed the limit only if some node exceeds its share.
         if BACKLOG_BYTES.is_exceeded_by(process.unread_bytes() * self.nodes.len()) {
             let processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
             if BACKLOG_BYTES.is_exceeded_by(processes.map(Process::unread_bytes).sum()) {

@@ -28,6 +28,7 @@ pub(super) fn start_time(seed: Seed, now: Duration) -> Duration {
 
 /// A running node. Dropping it kills the process.
 pub(super) struct Process {
+    /// The supervisor's handle to the node's program, including its threads and child processes.
     pub(super) guest: Guest,
     pub(super) is_paused: bool,
     seed: Seed,
@@ -53,8 +54,8 @@ impl Process {
     pub(super) fn write_line(&mut self, line: &[u8], now: Duration) {
         self.pending_input.extend_from_slice(line);
         self.pending_input.push(b'\n');
-        // Derive the delay from the current time instead of from a random stream. The shrinker can then remove a
-        // message without changing the delays of later messages.
+        // Derive the delay from the current time instead of from a random stream. The shrinker, which minimizes failing
+        // runs, can then remove a message without changing the delays of later messages.
         self.input_due.get_or_insert_with(|| {
             let hash = stable_hash_with(self.seed.0, &now.as_nanos().to_le_bytes());
             now + Duration::from_micros(1 + hash % MAX_WAKE_DELAY_US)
@@ -66,7 +67,8 @@ impl Process {
         self.pending_input.len() + self.guest.unread_stdin()
     }
 
-    /// Returns the time at which the process should run next, which may be in the past.
+    /// Returns the time at which the process should run next, which may be in the past. Returns `None` if the process
+    /// is paused, or has neither a wakeup time nor pending input.
     pub(super) fn next_wake(&self) -> Option<Duration> {
         if self.is_paused {
             return None;

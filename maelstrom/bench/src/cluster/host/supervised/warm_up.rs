@@ -13,7 +13,8 @@ use anyhow::Result;
 use super::environment::{Sandbox, command_with_caching};
 use crate::host::{Command, Interrupted, Interrupts};
 
-/// How long to wait, in virtual time, for a program to read its input. This equals the timeout for `init`.
+/// How long to wait, in virtual time, for a program to read its input. This equals the timeout for a node's `init`
+/// request.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of warm-up starts. If a start creates a file, the program is started again, because `uv run`

@@ -1,5 +1,10 @@
 //! The adversary's state machine, which observes messages and acknowledgements and executes one round after another. A
 //! typical round isolates the apparent leader (the victim) and waits until the other nodes have failed over.
+//!
+//! The **failover time** is the time that the other nodes take to replace an isolated leader. A **move** is an
+//! individual step of a round, which may be removed when a failing run is **shrunk** (minimized). A **stall** is a
+//! period in which all messages between nodes are held back. A **connected** node is a node that the round does not
+//! isolate.
 
 mod clients;
 mod network;
@@ -26,8 +31,8 @@ const DEFAULT_FAILOVER_TIME: Duration = Duration::from_millis(700);
 /// time for nothing else.
 const MIN_FAILOVER_TIME: Duration = Duration::from_millis(100);
 
-/// The timeout for the first acknowledgement and for the first failover. Election timeouts of 2 to 4 s are common, and
-/// a split vote doubles them.
+/// The timeout for the first acknowledgement and for the first failover. It is long because election timeouts of 2 to 4
+/// s are common, and a split vote doubles them.
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long later rounds wait for their end condition, as a multiple of the failover time.
@@ -43,6 +48,7 @@ pub(crate) struct Request {
     pub is_write: bool,
     /// Whether the node is isolated, in which case no reply is expected.
     pub is_isolated: bool,
+    /// The move that caused the request.
     pub cause: MoveId,
 }
 
@@ -58,21 +64,24 @@ enum Task {
     TimeOut(u64),
     /// Ends the given round.
     EndRound(u64),
-    /// Sends a write and up to two reads to a connected node, unless the given probe generation has been canceled.
+    /// Sends a probe (a write and up to two reads) to a connected node. The field is the generation number of the
+    /// probes when the task was scheduled. The task is ignored if the generation has changed since then.
     Probe(u64),
     Send(Request),
+    /// Handles the start of an election by the given node.
     CandidacySeen(usize),
-    /// Handles a node's takeover, which began with the given message ID.
+    /// Handles a node's takeover as leader. The fields are the node and the ID of its first message as leader.
     TakeoverSeen(usize, u64),
     Acknowledged(Request),
+    /// Kills the given node and restarts it immediately.
     Crash(usize),
 }
 
 /// The state of an adversary from the time it starts until it stops.
 pub(crate) struct Attack {
     seed: Seed,
-    /// The seed for choosing targets and delays. In a shrunk run, it may differ from `seed`, which determines the round
-    /// plans.
+    /// The seed for choosing targets and delays. The plans of the rounds come from `seed` instead. The two seeds may
+    /// differ in a shrunk run.
     choice_seed: Seed,
     rng: ChaCha8Rng,
     probabilities: Probabilities,
@@ -86,7 +95,7 @@ pub(crate) struct Attack {
     failover_time: Option<Duration>,
     round: Round,
     round_start: Duration,
-    /// Whether the round is still waiting for its end condition.
+    /// Whether the round is still waiting for its end condition, such as an acknowledged write or a takeover.
     awaits_end_condition: bool,
     stall: stall::StallState,
     /// The number of messages that connected nodes have sent in this round.
@@ -305,6 +314,7 @@ impl Attack {
         self.start_next_round(cx);
     }
 
+    /// Handles the takeover of `node` as leader. `first_id` is the ID of its first message as leader.
     fn on_takeover(&mut self, node: usize, first_id: u64, cx: &mut FaultContext<'_>) {
         self.record_description("takeover", format!("{} took over.", cx.nodes[node]));
         if self.round.has_late_messages_at_takeover && self.try_move(Move::LateAtTakeover) {
@@ -324,7 +334,7 @@ impl Attack {
         }
     }
 
-    /// Records the time since the cut as the failover time, unless the failover time is already known.
+    /// Records the time since the victim was isolated as the failover time, unless the failover time is already known.
     fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
             let elapsed = self.now - self.round_start;

@@ -1,4 +1,5 @@
-//! Moves: the individual steps of an attack, which the shrinker can remove to minimize a failing run.
+//! Moves: the individual steps of an attack. **Shrinking** minimizes a failing run by removing moves. An attack
+//! proceeds in rounds, and a typical round isolates the apparent leader, called the **victim**.
 //!
 //! A move is identified by its round and its kind, not by its time or its target. A move such as "read the write back
 //! from the victim" therefore keeps its meaning when earlier moves are removed and another node wins the election.
@@ -8,7 +9,7 @@ use std::time::Duration;
 
 use crate::decisions::Kept;
 
-/// The number of IDs reserved for each round, enough for every kind of move and the longest burst.
+/// The number of IDs reserved for each round, enough for every kind of move and for each request of the longest burst.
 const IDS_PER_ROUND: u64 = 32;
 
 /// A kind of step within a round.
@@ -34,11 +35,12 @@ pub(crate) enum Move {
     LateAtTakeover,
     /// Late delivery of dropped messages when a node starts an election.
     LateAtCandidacy,
-    /// A delay between the round's end condition and the next round.
+    /// A delay between the event that ends the round and the start of the next round.
     Linger,
     /// A kill and immediate restart of one or all nodes.
     Kill,
-    /// One request of the burst at the start of the round.
+    /// One request of the burst, a series of requests to the victim at the start of the round. The field is the
+    /// request's position in the burst.
     Burst(u64),
 }
 
@@ -101,7 +103,7 @@ impl Moves {
         }
     }
 
-    /// Records a move and returns true, unless shrinking has removed the move.
+    /// Records a move and returns true. Returns false instead if shrinking has removed the move.
     pub(super) fn try_record(&mut self, id: MoveId, now: Duration) -> bool {
         let is_kept = self.kept.contains(id.0);
         if is_kept {

@@ -3,15 +3,19 @@
 //!
 //! The probabilities were tuned on Raft implementations with one bug each. No single setting is best for all bugs:
 //! healing the network between two cuts exposes some bugs but masks others. Each seed therefore samples its own
-//! [`Probabilities`]. The **victim** is the node that a round isolates, usually the leader.
+//! [`Probabilities`].
+//!
+//! The **victim** is the node that a round isolates, usually the leader. The nodes that are not isolated are
+//! **connected**. A **burst** is a series of requests to the victim. The **failover time** is the time that the
+//! connected nodes take to replace an isolated leader.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use crate::seed::{ChaCha8Rng, Seed};
 
-/// The number of keys that are written in rotation on the connected side of the partition. With only one key, later or
-/// pending writes would mask a lost write.
+/// The number of keys that all rounds share. They are written in rotation on the connected side of the partition. With
+/// only one key, later or pending writes would mask a lost write.
 pub(super) const SHARED_KEY_COUNT: u64 = 2;
 
 /// The total number of keys: the shared keys, and three for the bursts sent to victims.
@@ -20,7 +24,7 @@ pub(super) const KEY_COUNT: u64 = SHARED_KEY_COUNT + 3;
 /// The maximum number of requests in a burst. A burst makes the victim's log longer than the connected side's.
 const MAX_BURST_SIZE: u64 = 12;
 
-/// The probabilities of the optional moves in one run's rounds.
+/// The probability that a round includes each optional step. The values are fixed for a whole run.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Probabilities {
     write_burst: f64,
@@ -72,8 +76,8 @@ pub(super) struct Burst {
 pub(super) enum EndCondition {
     /// A write is acknowledged, so a leader has just committed and its followers may not know yet.
     Acknowledgement,
-    /// A node takes over, and has had no time to replicate anything. No writes are sent while the round waits for this
-    /// event.
+    /// A node takes over as leader, and has had no time to replicate anything. No writes are sent while the round waits
+    /// for this event.
     Takeover,
     /// A node replies to a candidate. The next round intercepts that vote in flight, and may deliver it in a later
     /// election.
@@ -187,8 +191,8 @@ impl Round {
                 length: rng.random_range(0.3..1.5),
             }
         });
-        // With rival candidates, end the round at the takeover. If both candidates win, each would depose the other
-        // unless they are partitioned immediately.
+        // With rival candidates, end the round at the takeover, so that the next round partitions the candidates
+        // immediately. Otherwise, if both candidates won, each would depose the other.
         let has_rival_candidates = stall == Some(Stall::AtCandidacy) && rng.random_bool(0.8);
         let end_condition = match rng.random_range(0..20) {
             _ if cut != base_round.cut => EndCondition::Time(rng.random_range(0.0..2.0)),

@@ -47,8 +47,8 @@ impl Shape {
         }
     }
 
-    /// Returns whether two messages are of the same kind. A shape also matches a subset of its fields, because many
-    /// encoders omit empty fields.
+    /// Returns whether two messages are of the same kind. Two shapes match if the fields of one are a subset of the
+    /// fields of the other, because many encoders omit empty fields.
     fn matches(&self, other: &Shape) -> bool {
         self.0.is_subset(&other.0) || other.0.is_subset(&self.0)
     }
@@ -139,7 +139,8 @@ impl TrafficAnalyzer {
             *first = new_start;
             return None;
         }
-        // Parsing is the adversary's main cost, so the third and later messages are assumed to match.
+        // Parsing is the adversary's main cost, so assume that the third and later messages of a broadcast have the
+        // shape of the first.
         if first.receivers.len() > 1 {
             first.receivers.push(to);
             return None;
@@ -153,8 +154,8 @@ impl TrafficAnalyzer {
         Some((first.id, shape))
     }
 
-    /// Treats the last broadcast and all following broadcasts as routine. Called when the cluster has just acknowledged
-    /// a write.
+    /// Learns routine shapes from the last broadcast and from all broadcasts until `stop_learning` is called. Called
+    /// when the cluster has just acknowledged a write.
     pub fn start_learning(&mut self) {
         self.is_learning = true;
         self.routine_shapes.extend(self.last_broadcast.clone());

@@ -45,9 +45,10 @@ impl Service for NaiveSeqKv {
     }
 }
 
-/// A direct port of Maelstrom's `lww-kv`, whose merges compare every key.
+/// A reference model of `lww-kv`, ported directly from Maelstrom. Unlike `LwwKv`, it compares every key in a merge.
 #[derive(Clone, Default)]
 struct NaiveLwwKv {
+    /// The logical clock and the entries of each replica.
     replicas: [(u64, Entries); 2],
     merges: Merges,
 }

@@ -1,4 +1,9 @@
 //! Tests which states of `seq-kv` each requester can see.
+//!
+//! States are numbered from 0, the empty store. A requester's **index** is the number of the last state that it saw.
+//! Each request is evaluated on a random state between that index and the newest state. If the request would change
+//! that state, it is evaluated again on the newest state. Error 20 means a missing key, and error 22 a compare-and-set
+//! mismatch. The `cas` helper returns 0 on success.
 
 use super::*;
 use crate::service::seq_kv::RETAINED_STATES;

@@ -1,5 +1,9 @@
 //! The adversary's client requests: bursts to the isolated leader (the victim), probes of the connected nodes, and
 //! reads of acknowledged writes.
+//!
+//! The attack proceeds in rounds. A **burst** is a quick series of requests at the start of a round. A **probe** is one
+//! write and up to two reads, sent to a node that is not isolated. Most delays scale with the **failover time**, the
+//! time that the cluster takes to replace an isolated leader.
 
 use std::time::Duration;
 
@@ -25,7 +29,7 @@ enum Access {
     Write(u64),
 }
 
-/// The state of the periodic probes. A **probe** sends one write and up to two reads to a connected node.
+/// The state of the periodic probes.
 #[derive(Default)]
 pub(super) struct ProbeState {
     /// Incremented to cancel scheduled probes: a probe from an earlier generation is ignored.
@@ -120,8 +124,8 @@ impl Attack {
             return;
         }
         // Ignore writes that an isolated node acknowledges. In a cluster that stays available during partitions, they
-        // would end every round immediately. Writes sent to an earlier victim do count, because their acknowledgement
-        // means that a leader has just committed entries from an old term.
+        // would end every round immediately. An acknowledgement from an earlier victim that is now reconnected does
+        // count, because it means that a leader has just committed entries from an old term.
         if self.isolated_nodes.contains(&request.node) {
             return;
         }
@@ -149,7 +153,8 @@ impl Attack {
     }
 
     /// Ends the setup round (round 0) by writing the remaining keys, because a read of a missing key proves little.
-    /// Meanwhile, the adversary learns which broadcasts are routine.
+    /// Meanwhile, the adversary learns which broadcasts occur in a healthy cluster, so that it can recognize elections
+    /// later.
     fn end_setup_round(&mut self, node: usize) {
         self.probes.stop();
         self.awaits_end_condition = false;
@@ -163,7 +168,8 @@ impl Attack {
         self.schedule(delay, Task::EndRound(0));
     }
 
-    /// Schedules a request and returns true, unless shrinking has removed its move.
+    /// Schedules a request as part of the move (attack step) `kind`, and returns true. Returns false instead if that
+    /// move was removed to minimize a failing run.
     fn schedule_request(
         &mut self,
         delay: Duration,

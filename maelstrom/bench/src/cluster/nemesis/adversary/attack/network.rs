@@ -1,4 +1,7 @@
 //! The adversary's network faults: partitions, message loss, and late delivery of dropped messages.
+//!
+//! The attack proceeds in rounds. A typical round isolates the apparent leader, called the **victim**. Delays scale
+//! with the **failover time**, the time that the cluster takes to replace an isolated leader.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -14,8 +17,8 @@ use crate::text::counted;
 /// The fraction of messages on healthy links that a lossy round drops.
 const LOSS_PROBABILITY: f64 = 0.2;
 
-/// The probability that an eligible dropped message is delivered late. Delivering all eligible messages would largely
-/// preserve their original order.
+/// The probability that an eligible dropped message is delivered late. It is well below 1 because delivering all
+/// eligible messages would largely preserve their original order.
 const LATE_DELIVERY_PROBABILITY: f64 = 0.25;
 
 /// The number of dropped messages that count as recent. This covers about two rounds of an attack on a three-node Raft
@@ -168,7 +171,8 @@ impl Attack {
         self.deliver_random_subset(RECENT_MESSAGE_COUNT, involves_node, &description, cx);
     }
 
-    /// Delivers a random subset of the newest `count` dropped messages that satisfy `is_eligible`.
+    /// Delivers a random subset of the newest `count` dropped messages that satisfy `is_eligible`. `description` is a
+    /// phrase that identifies these messages in the history entry, such as ` from and to n1`.
     fn deliver_random_subset(
         &mut self,
         count: usize,

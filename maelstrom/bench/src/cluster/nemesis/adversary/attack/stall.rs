@@ -1,5 +1,8 @@
 //! Stalls: periods in which the adversary holds back all messages between nodes. The messages are delivered when the
 //! stall ends.
+//!
+//! Each round of the attack has at most one stall. Its times are multiples of the **failover time**, the time that the
+//! cluster takes to replace an isolated leader.
 
 use std::time::Duration;
 
@@ -16,6 +19,7 @@ pub(super) const MAX_STALL_FACTOR: f64 = 2.0;
 /// The state of a round's stall.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StallState {
+    /// The stall starts as soon as a node starts an election.
     WaitingForCandidacy,
     Scheduled,
     /// The stall started at this time.
@@ -39,7 +43,8 @@ impl Attack {
         };
     }
 
-    /// Called when a connected node starts an election. This event may start or end the stall.
+    /// Handles the start of an election by a node that is not isolated. A `Stall::AtCandidacy` starts at the round's
+    /// first election and ends at the next election. Other stalls are unaffected.
     pub(super) fn advance_stall(&mut self) {
         let round = self.round.number;
         match (self.stall, self.round.stall) {
@@ -54,7 +59,8 @@ impl Attack {
         }
     }
 
-    /// Cuts all links for at most `length` times the failover time.
+    /// Starts a stall that lasts at most `length` times the failover time. This cuts all links, and the network keeps
+    /// the dropped messages so that `end_stall` can deliver them.
     pub(super) fn start_stall(&mut self, length: f64, cx: &mut FaultContext<'_>) {
         let nodes = 0..cx.nodes.len();
         if nodes.len() < 2 {
@@ -75,7 +81,8 @@ impl Attack {
         );
     }
 
-    /// Delivers the held-back messages in order, except on the links that the round cuts.
+    /// Ends the stall, if one is active, and restores the round's own partition. Delivers the held-back messages in
+    /// order, except on the links that this partition cuts.
     pub(super) fn end_stall(&mut self, cx: &mut FaultContext<'_>) {
         let StallState::Active(stall_start) = self.stall else {
             return;
