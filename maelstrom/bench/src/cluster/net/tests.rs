@@ -223,7 +223,7 @@ fn reordering_net() -> (Net, [EndpointId; 4], InFlight) {
 }
 
 #[test]
-fn reordered_message_does_not_wait_behind_a_later_one() {
+fn reordering_net_lets_later_messages_overtake() {
     let (mut net, [n0, n1, _, client], in_flight) = reordering_net();
     net.send(ms(0), n0, n1, "slow".into());
     net.send(ms(10), client, n1, "client".into());
@@ -266,7 +266,7 @@ fn reordered_message_survives_a_receiver_restart() {
 }
 
 #[test]
-fn partition_drops_messages_sent_while_it_is_active() {
+fn reordering_net_checks_partitions_at_send_time() {
     let (mut net, [n0, n1, ..], _) = reordering_net();
     net.send(ms(0), n0, n1, "before".into());
     let cut = Cut::new(net.faults(), BTreeMap::from([(n1, BTreeSet::from([n0]))]));

@@ -12,7 +12,7 @@ use rustix::event::{PollFd, PollFlags};
 use rustix::process::{Pid, Signal};
 
 use super::command::{Command, SHELL, SHELL_HINT, node_command};
-use super::guard::{RUN_ID_VAR, Reaper};
+use super::reaper::{RUN_ID_VAR, Reaper};
 
 /// One of a process's three standard streams.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,8 +7,8 @@
 mod child;
 mod command;
 mod executable;
-mod guard;
 mod memory;
+mod reaper;
 mod signals;
 mod waker;
 
@@ -27,7 +27,7 @@ use super::{Event, Host, Interrupted, RecentOutput, StderrLine, file_names};
 use crate::clock::Clock;
 use crate::limits::BACKLOG_BYTES;
 use child::{Chunk, Pipe, Process};
-use guard::Reaper;
+use reaper::Reaper;
 use waker::WakeReceiver;
 
 pub use command::{Command, is_executable, on_path};

@@ -119,7 +119,7 @@ fn no_op_write_can_leave_the_requester_behind() {
 }
 
 #[test]
-fn index_wraps_around_when_32_states_behind() {
+fn far_behind_requester_can_see_the_store_go_backward() {
     let last_value = 3 * RETAINED_STATES;
     let mut kv = TestClient::<SeqKv>::new(1);
     for value in 1..=last_value {
