@@ -42,8 +42,8 @@ impl Clock {
         self.reading_at_change + scale_duration(elapsed, self.speed)
     }
 
-    /// Returns the base time at which this clock reads `reading`. The result is far in the future if the clock is
-    /// stopped.
+    /// Returns the base time at which this clock reads `reading`. If the clock is stopped before that reading, the
+    /// result is far in the future.
     pub(crate) fn time_of(&self, reading: Duration) -> Duration {
         match reading.checked_sub(self.reading_at_change) {
             Some(remaining) if self.speed == 1.0 => self.base_time_at_change + remaining,
@@ -52,7 +52,8 @@ impl Clock {
                     + scale_duration(remaining, 1.0 / self.speed)
                     + ROUNDING_MARGIN
             }
-            // A reading from before the speed change is in the past, so its deadline is already due.
+            // The reading is from before the last speed change. Any past time will do, because a timer set for that
+            // reading is already due.
             None if self.speed == 1.0 => self
                 .base_time_at_change
                 .saturating_sub(self.reading_at_change - reading),

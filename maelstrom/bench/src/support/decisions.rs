@@ -1,5 +1,5 @@
-//! Selects the decisions that a partial replay keeps. A decision is an event of a run that the shrinker can omit, such
-//! as an operation or a fault.
+//! Selects the decisions that a partial replay keeps. A decision is an event of a run, such as an operation or a fault,
+//! which the shrinker can omit in its search for a smaller failing run.
 
 use std::collections::BTreeSet;
 
@@ -26,10 +26,10 @@ impl Kept {
 /// The number of decisions in a run, by kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DecisionCounts {
-    /// Operations of the main phase.
+    /// Client operations, excluding final ones such as the final reads.
     pub operations: u64,
     /// Injected faults.
     pub faults: u64,
-    /// Messages affected by a network fault, counted once per fault.
+    /// Messages affected by a network fault. A message counts once for each fault that affects it.
     pub messages: u64,
 }

@@ -22,8 +22,8 @@ pub const NODE_LOG_BYTES: Limit = Limit::Bytes(32 * MIB);
 /// unfinished output lines.
 pub const BACKLOG_BYTES: Limit = Limit::Bytes(256 * MIB);
 
-/// The maximum number of messages in `messages.jsonl`. The busiest official test sends a tenth as many. Rendering a
-/// run's report takes about 300 bytes of memory per message.
+/// The maximum number of messages in `messages.jsonl`. The busiest official challenge sends a tenth as many. Rendering
+/// a run's report takes about 300 bytes of memory per message.
 pub const RECORDED_MESSAGES: Limit = Limit::Count(2_000_000);
 
 /// The maximum total size of the message bodies in `messages.jsonl`.
@@ -68,14 +68,16 @@ pub const MILLISECONDS: Limit = Limit::Count(1_000_000_000);
 /// The maximum value of `--key-count`. Memory for every active key is allocated up front.
 pub const KEYS: Limit = Limit::Count(1_000_000);
 
-/// The maximum value of `--max-writes-per-key`. No run has that many writes, so with this value, keys are never
-/// replaced.
+/// The maximum value of `--max-writes-per-key`. No run has that many writes, so with this value, a key is never retired
+/// in favor of a new one.
 pub const WRITES_PER_KEY: Limit = Limit::Count(1_000_000_000);
 
-/// The maximum number of micro-operations or order lines per request: `--max-txn-length` and `--max-lines`.
+/// The maximum value of `--max-txn-length` (micro-operations per transaction) and of `--max-lines` (line items per
+/// order).
 pub const STEPS: Limit = Limit::Count(10_000);
 
-/// The maximum value of `--products`. The final phase queries every product on every node.
+/// The maximum value of `--products`, the number of products that clients can order. The final phase queries every
+/// product on every node.
 pub const PRODUCTS: Limit = Limit::Count(10_000);
 
 /// The maximum number of job slots per node in `--capacities`.
@@ -118,8 +120,8 @@ impl fmt::Display for Limit {
     }
 }
 
-/// The remaining capacity of a recording file such as `messages.jsonl`. The writer and the readers apply the same
-/// quota, so a reader can detect that the file was truncated.
+/// The remaining capacity of a recording file such as `messages.jsonl`. The writer stops when the quota is exhausted. A
+/// reader charges the same quota, and so can detect that the file was truncated.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Quota {
     entries: u64,

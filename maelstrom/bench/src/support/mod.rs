@@ -1,4 +1,4 @@
-//! Small utilities that do not depend on clusters or runs. Every module group may import them.
+//! Small utilities that do not depend on clusters or runs. Every other module of this crate may import them.
 
 pub(crate) mod clock;
 pub(crate) mod decisions;

@@ -38,8 +38,8 @@ pub(crate) fn quietly(function: impl FnOnce()) -> Result<(), Box<dyn Any + Send>
     result
 }
 
-/// Calls a function. Returns its result and the first panic that was caught during the call, formatted like
-/// `panicked at src/a.rs:1:2: message`.
+/// Calls a function. Returns its result, and the first panic that was raised and caught inside it, if any. The panic is
+/// formatted like `panicked at src/a.rs:1:2: message`.
 pub(crate) fn first_during<T>(function: impl FnOnce() -> T) -> (T, Option<String>) {
     install_hook();
     FIRST_PANIC.take();

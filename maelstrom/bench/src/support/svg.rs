@@ -157,6 +157,7 @@ impl Element<'_> {
 
 /// Rounds a length to the nearest tenth of a pixel.
 pub fn px(length: f64) -> f64 {
+    // Adding 0.0 turns -0.0 into 0.0, which prints without a sign.
     (length * 10.0).round() / 10.0 + 0.0
 }
 

@@ -114,7 +114,8 @@ impl Example<'_> {
         (results.verdict(), names)
     }
 
-    /// Returns the verdict and the anomaly names that `eddy check` reports, or `None` if it cannot detect this anomaly.
+    /// Returns the verdict and the anomaly names that `eddy check` reports, or `None` if that command does not report
+    /// this anomaly under the same name.
     fn eddy_check_report(&self) -> Option<(Verdict, BTreeSet<String>)> {
         if !EDDY_CHECK_WORKLOADS.contains(&self.workload())
             || self.anomaly == "empty-transaction-graph"

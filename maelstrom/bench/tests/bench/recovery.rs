@@ -46,7 +46,7 @@ enum Replication {
     OnWrite,
     /// A node retries each value with a 1 s timeout. Once acknowledged, the value is never resent.
     RetryUntilAcked,
-    /// Like `Gossip`, but round n sends n copies of the message.
+    /// Like `Gossip`, but in the nth interval a node sends n copies of its message.
     GrowingGossip,
     /// Like `Gossip`, but value 3 is acknowledged and dropped.
     DropsValue,
@@ -288,7 +288,8 @@ fn only_growing_traffic_causes_a_traffic_warning() {
     assert!(!has_traffic_warning(Replication::Gossip(ms(20))));
 }
 
-/// Decides which requests a node serves. All nodes share one map, so the register is always linearizable.
+/// Decides which requests a `Register` node serves. All nodes share one map of values, so the history is always
+/// linearizable.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ServingPolicy {
     /// n0 serves all requests, and the other nodes refuse them.
@@ -305,7 +306,7 @@ enum ServingPolicy {
     OneInTwenty,
     /// A node serves a request only if n0 and n1 answer a ping within this time.
     PingsPeers(Duration),
-    /// The other nodes depend on n0, and none of them takes over.
+    /// A node serves a request only if n0 answers a ping. No other node takes over if n0 fails.
     NeedsLeader,
 }
 

@@ -10,7 +10,7 @@ use eddy_bench::simulation::{Load, Run, Simulation, WarningKind, secs};
 use eddy_bench::workload::{self, Workload};
 use glomers::prelude::*;
 
-/// A correct single-node implementation of every workload that stores values.
+/// A correct, non-replicated implementation of every workload that stores values.
 #[derive(Default)]
 struct Database {
     set: Vec<Value>,

@@ -109,7 +109,8 @@ fn same_seed_gives_same_messages() {
     assert!(first_run.kills() > 0 && first_run.pauses() > 0);
 }
 
-/// Each state report has the timestamp of the message that caused it, to the microsecond.
+/// Nodes report their states with `cx.show`. A report normally has the timestamp of the message that caused it, to the
+/// microsecond.
 #[test]
 fn watching_states_records_them_without_changing_the_run() {
     let watched_run = add_faults_and_run(Simulation::new(7).watch_states());
@@ -130,7 +131,7 @@ fn watching_states_records_them_without_changing_the_run() {
                 && messages.body(row).contains(value.trim_matches(['{', '}']))
         })
     };
-    // A paused node reports its state only after it resumes.
+    // Require only 80% to match, because a paused node reports its state only after it resumes.
     let matching_count = states.iter().filter(matches_message_time).count();
     assert!(
         matching_count * 10 > states.len() * 8,

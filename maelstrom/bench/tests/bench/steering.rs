@@ -55,7 +55,7 @@ fn run_schedule(schedule: &str) -> Run {
         .run(Load::of(workload::Broadcast).rate(0.0).time_limit(secs(60)))
 }
 
-/// Returns the time, the function and the value of every completed operation before the final reads.
+/// Returns the time, the function and the value of every successful operation, excluding the final reads.
 fn completions(run: &Run) -> Vec<String> {
     let ok_operations = run.history().clients().filter(|op| op.kind == Kind::Ok);
     let ok_operations = ok_operations.filter(|op| op.extra.is_empty());
@@ -144,7 +144,7 @@ fn killed_node_runs_no_destructor() {
 
 #[test]
 fn commands_after_run_end_cause_a_warning() {
-    let heal_command = |at: u64| format!("{{\"at\":{at},\"do\":\"heal\"}}\n");
+    let heal_command = |at_secs: u64| format!("{{\"at\":{at_secs},\"do\":\"heal\"}}\n");
     let stop_command = "{\"at\":99,\"do\":\"stop\"}";
     let warnings = |schedule: String| {
         let run = run_schedule(&schedule);
@@ -166,9 +166,9 @@ fn commands_after_run_end_cause_a_warning() {
 
 #[test]
 fn manual_faults_last_until_explicitly_ended() {
-    let broadcast_command = |at: u32, node: u32| {
+    let broadcast_command = |at_secs: u32, node: u32| {
         format!(
-            r#"{{"at":{at},"do":"request","node":"n{node}","body":{{"type":"broadcast","message":{at}}}}}"#
+            r#"{{"at":{at_secs},"do":"request","node":"n{node}","body":{{"type":"broadcast","message":{at_secs}}}}}"#
         )
     };
     let schedule = [

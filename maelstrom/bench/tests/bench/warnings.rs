@@ -1,5 +1,5 @@
-//! Tests the warnings. Each broken node here passes Maelstrom's checkers but must trigger a warning. The correct
-//! version must trigger none.
+//! Tests the warnings. A node with a subtle flaw passes Maelstrom's checkers but must trigger a warning, and the
+//! correct version must trigger none. A node that panics must abort the run.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

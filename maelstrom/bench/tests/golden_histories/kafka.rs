@@ -1,8 +1,8 @@
 //! Tests the kafka checker against recorded histories and Maelstrom's verdicts on them.
 //!
-//! Everything that Maelstrom reports under `:workload` must match, with three exceptions that the recordings do not
-//! determine. These are the choice of examples from a long list, the order of the examples, and the error texts, which
-//! were removed from the recordings.
+//! Everything that Maelstrom reports under `:workload` must match, with three exceptions. The first two are arbitrary:
+//! which examples of an anomaly are chosen from a long list, and their order. The third is the error texts, which were
+//! removed from the recordings.
 
 use std::collections::BTreeSet;
 

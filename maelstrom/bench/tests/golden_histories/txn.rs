@@ -51,8 +51,9 @@ fn cycle_class(anomaly: &str) -> Option<(&str, &str)> {
     shapes.contains(&shape).then_some((shape, order))
 }
 
-/// Returns whether a cycle of class `class` implies a cycle of class `other`. This holds if `class` needs neither a
-/// stronger ordering nor more anti-dependencies than `other`.
+/// Returns whether a cycle of class `class` implies a cycle of class `other`. This holds if the shape of `class` is the
+/// same as or a special case of the shape of `other`, and its ordering is at most as strong. From weakest to strongest,
+/// the orderings are none, process and real-time.
 fn implies(class: (&str, &str), other: (&str, &str)) -> bool {
     let dependency_shapes = ["G0", "G1c"];
     let anti_dependency_shapes = ["G-single-item", "G-nonadjacent-item", "G2-item"];
@@ -145,8 +146,9 @@ impl CheckedRun {
         );
     }
 
-    /// Returns whether Eddy found a transaction that read `nil` for a key and later read a value for the same key. Elle
-    /// reports this anomaly only since version 0.2.7.
+    /// Returns whether Eddy found a transaction that read `nil` for a key and later read a value for the same key.
+    /// Elle, Maelstrom's transaction checker, reports this anomaly only since version 0.2.7, so the recorded results
+    /// lack it.
     fn has_read_after_nil(&self) -> bool {
         let actual = reported_anomalies(&self.analysis.to_edn());
         let internal = actual.get("internal").and_then(Value::as_seq);
@@ -169,9 +171,9 @@ impl CheckedRun {
     }
 
     /// Asserts that, for every cycle anomaly that Maelstrom found, Eddy finds the same anomaly or one that implies it.
-    /// Eddy must find no other cycle anomalies. The counts must match too, unless Maelstrom's search timed out or found
-    /// cycles that belong to several classes. A cycle belongs to several classes if one of its edges is both a write
-    /// dependency and an anti-dependency.
+    /// Eddy must find no other cycle anomalies. The cycle counts must match too. They are not compared for runs in
+    /// which Maelstrom's search timed out or found cycles that belong to several classes. A cycle belongs to several
+    /// classes if one of its edges is both a write dependency and an anti-dependency.
     fn compare_cycles(&self) {
         let actual = self.analysis.anomaly_types();
         let expected = self.expected_anomalies();

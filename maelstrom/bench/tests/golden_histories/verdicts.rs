@@ -91,7 +91,8 @@ fn record_difference<T: std::fmt::Debug>(
     ));
 }
 
-/// Collects the paths at which two values differ. Treats lists as vectors and records as maps.
+/// Collects the paths at which two values differ. An EDN list equals a vector with the same items, and a tagged record
+/// equals a map with the same entries.
 fn diff(path: &str, expected: &Value, actual: &Value, differences: &mut Vec<String>) {
     if let (Some(expected), Some(actual)) = (expected.as_map(), actual.as_map()) {
         for key in expected

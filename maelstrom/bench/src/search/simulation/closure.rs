@@ -1,10 +1,11 @@
-//! Adapts the closures of tests to the shrinker.
+//! Lets the shrinker, which searches for a smaller version of a failing run, replay a run that a test builds inside a
+//! closure.
 //!
-//! The shrinker calls a function that takes a [`Reduction`] as its argument and returns the reduced run. The closures
-//! that tests pass to [`for_seeds`](super::for_seeds) and [`shrink`](super::shrink()) build their own runs and have no
-//! such parameter, and adding one would break every existing test. This module therefore hands the reduction to their
-//! runs through a thread-local. Code that builds the run itself, such as `eddy test --shrink`, does not use this
-//! module.
+//! The shrinker calls a function that takes a [`Reduction`] as its argument and returns the reduced run, which is the
+//! run without the parts that the reduction removes. The closures that tests pass to [`for_seeds`](super::for_seeds)
+//! and [`shrink`](super::shrink()) build their own runs and have no such parameter, and adding one would break every
+//! existing test. This module therefore hands the reduction to their runs through a thread-local. Code that builds the
+//! run itself, such as `eddy test --shrink`, does not use this module.
 
 use std::cell::RefCell;
 use std::panic::resume_unwind;
@@ -20,9 +21,10 @@ struct Call {
     reduction: Reduction,
     /// The number of runs that the closure has started.
     runs_started: u64,
-    /// Whether the call ends with the reduced run, which skips the closure's assertions.
+    /// Whether the call is a *probe*. A probe leaves the closure as soon as the reduced run has finished, so the
+    /// closure's assertions are skipped.
     is_probe: bool,
-    /// The run that ended a probe.
+    /// The reduced run, once a probe has finished it.
     reduced_run: Option<Run>,
 }
 
@@ -65,7 +67,8 @@ pub(super) fn is_probing() -> bool {
     CALL.with_borrow(|call| call.as_ref().is_some_and(|call| call.is_probe))
 }
 
-/// Simulates a run that may be part of a closure. `simulate` receives the reduction for this run, if there is one.
+/// Calls `simulate` with the reduction for this run, or with `None` if no reduction applies. If this is the reduced run
+/// of a probe, saves the run and unwinds to [`replay`] instead of returning.
 pub(super) fn intercept(simulate: impl FnOnce(Option<Reduction>) -> Run) -> Run {
     let reduction = CALL.with_borrow_mut(|call| {
         let call = call.as_mut()?;

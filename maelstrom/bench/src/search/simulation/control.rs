@@ -1,4 +1,5 @@
-//! Lets a script inject network faults directly, without a schedule.
+//! Lets a fault script (an async function that a test supplies) inject network faults directly, without a nemesis
+//! schedule.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

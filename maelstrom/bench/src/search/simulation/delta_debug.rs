@@ -3,7 +3,7 @@
 
 /// The outcome of testing a shorter list.
 pub(super) enum TestOutcome<T> {
-    /// The list still fails. Contains the items that the test actually used.
+    /// The list still fails. Contains the items that the test actually used, which may be fewer than it was given.
     Fails(Vec<T>),
     /// The list no longer fails in the same way.
     Passes,

@@ -22,8 +22,8 @@ pub fn first_differing_message(first: &[u8], replay: &[u8]) -> Result<Option<Str
         return Ok(None);
     }
     let mut tables = [MessageTable::read(first)?, MessageTable::read(replay)?];
-    // Align the two logs on their first messages. Their time origins may differ, because times are relative to the end
-    // of setup unless the run aborted during setup.
+    // Align the two logs on their first messages. Their time origins may differ: times are normally relative to the end
+    // of setup, but a run that aborted during setup never reached that point.
     if let [Some(start), Some(replay_start)] = tables
         .each_ref()
         .map(|table| Some(table.rows.first()?.sent_us))

@@ -1,4 +1,6 @@
-//! Builds tiny excerpts of a failing run around its *witnesses*: the operations that demonstrate the failure.
+//! Builds tiny excerpts of a failing run around its *witnesses*: the operations that demonstrate the failure. An
+//! excerpt keeps only the witnesses, a few earlier writes, and the faults that were active at the time. A *trial*
+//! replays the run with only those parts.
 //!
 //! Delta debugging assumes that a run still fails after an irrelevant operation is removed. That does not hold for
 //! nodes with random timeouts, where every change leads to different elections and a trial reproduces the failure only
@@ -13,12 +15,13 @@ use crate::generator::PinnedOperation;
 use crate::history::{History, Kind, Operation};
 use crate::trace::fault_intervals;
 
-/// The candidate numbers of successful writes to include before each witness. These writes establish state, such as the
-/// value that a compare-and-set expects.
+/// How many of the successful writes before each witness an excerpt includes. Each size is tried. These writes
+/// establish state, such as the value that a compare-and-set expects.
 const CONTEXT_SIZES: [usize; 3] = [0, 2, 4];
 
-/// The number of extra trials with different random numbers, shared round-robin among the excerpts. The number is
-/// limited because, if no excerpt can fail, these trials waste budget that delta debugging needs.
+/// The number of retries (extra trials with different random numbers), shared round-robin among the excerpts. The
+/// number is limited because, if no excerpt can fail, these trials waste part of the shrinker's limited budget, which
+/// delta debugging needs.
 const RETRIES: usize = 24;
 
 /// How far a retry shifts each operation away from the last fault in time. With this margin, an earlier write
@@ -85,7 +88,8 @@ impl Witnesses {
     }
 
     /// Returns the excerpts in the order in which they should be tried. `main_phase_ops` is the number of operations in
-    /// the main phase. Operations beyond that index belong to the final phase, which always runs.
+    /// the main phase. Later operations belong to the final phase, such as the final reads. Excerpts omit them, because
+    /// the final phase runs in every trial anyway.
     pub fn excerpts(&self, main_phase_ops: usize) -> Vec<Excerpt> {
         let mut operation_sets: Vec<Vec<PinnedOperation>> = self
             .operation_sets

@@ -25,7 +25,8 @@ pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
         .explained
 }
 
-/// Replays a run for a report. If the run fails, explains it and verifies the suspected cause with more replays.
+/// Replays a run for a report, without the parts that `reduction` removes. Returns `None` if the replay cannot run. If
+/// the run fails, explains it and verifies the suspected cause with more replays.
 pub(super) fn explained_replay(mut reduction: Reduction, replay: Replay<'_>) -> Option<Run> {
     reduction.watches_states = true;
     let mut run = replay(&reduction).ok()?;

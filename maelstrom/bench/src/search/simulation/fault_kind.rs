@@ -1,4 +1,5 @@
-//! The kinds of fault that a swarm samples from, with their severity and timing.
+//! The kinds of fault that a swarm samples from, with their severity and timing. A swarm is a series of runs, each with
+//! a random configuration.
 
 use std::time::Duration;
 
@@ -68,7 +69,8 @@ impl FaultKind {
         }
     }
 
-    /// Returns whether the [adversary](super::Swarm::adversary) injects this kind of network fault itself.
+    /// Returns whether this is a network fault that the [adversary](super::Swarm::adversary), a nemesis that makes
+    /// targeted attacks, injects itself.
     pub fn is_made_by_adversary(self) -> bool {
         matches!(
             self,
@@ -76,6 +78,7 @@ impl FaultKind {
         )
     }
 
+    /// Returns the name of this kind in messages. It also names the kind's random stream.
     pub(super) fn name(self) -> &'static str {
         match self {
             FaultKind::Partition => "partition",

@@ -71,7 +71,7 @@ impl Load {
         self
     }
 
-    /// Sets how long the main phase lasts.
+    /// Sets the length of the main phase, in which clients generate operations.
     pub fn time_limit(mut self, time_limit: Duration) -> Load {
         self.settings.time_limit = time_limit;
         self
@@ -101,7 +101,8 @@ impl Load {
     }
 
     /// Adds a scripted client that sends these operations to `node`, in order. Scripted clients replace the workload's
-    /// random operations. They also disable the final phase, unless [`final_operation`](Load::final_operation) is set.
+    /// random operations. With scripted clients, the final phase (such as the final reads) runs only if
+    /// [`final_operation`](Load::final_operation) is set.
     ///
     /// Each operation is written as in a history: the function name followed by an EDN value, such as `write [0 1]`.
     ///

@@ -123,9 +123,9 @@ pub type Test = Builder<Load>;
 
 /// Describes one run: its seed, its nodes, its network and its faults.
 ///
-/// Use this type through one of its two aliases. A [`Test`] receives its workload at construction, and returns errors.
-/// A [`Simulation`] has the same options, but receives its load as an argument to `run`, and panics on errors. Use
-/// `Simulation` to run several loads on the same cluster configuration.
+/// Use this type through one of its two aliases. A [`Test`] receives its load (the workload and its settings) at
+/// construction, and returns errors. A [`Simulation`] has the same options, but receives its load as an argument to
+/// `run`, and panics on errors. Use `Simulation` to run several loads on the same cluster configuration.
 #[must_use = "a test does nothing until it runs"]
 #[cfg_attr(
     not(unix),
@@ -151,9 +151,11 @@ pub struct Builder<L> {
     outages: Vec<Outage>,
     verbose: bool,
     notes: Vec<String>,
+    /// The parts of the run to keep, if the run is being shrunk to a smaller failing example.
     reduction: Reduction,
+    /// The order of events to follow, if the run is part of an exhaustive search.
     order: Option<Order>,
-    /// The operations of the scripted clients, if an exhaustive search controls when each one starts.
+    /// The fixed operations that the clients execute, if an exhaustive search controls when each one starts.
     client_script: Option<Script>,
 }
 
@@ -258,7 +260,8 @@ impl<L> Builder<L> {
         self
     }
 
-    /// Executes a schedule of commands during the run, such as a schedule recorded from a live cluster.
+    /// Executes a schedule of commands (manual requests and faults) during the run, such as a schedule recorded from an
+    /// interactive session.
     pub fn commands(self, commands: steering::Schedule) -> Self {
         let commands = Some(commands);
         Self { commands, ..self }
@@ -385,7 +388,8 @@ impl<L> Builder<L> {
         check_outcome(outcome, host.now())
     }
 
-    /// Simulates the run and checks it, like [`Simulation::run`] without replay, reduction or exploration.
+    /// Simulates the run and checks it. Unlike [`Simulation::run`], this method does not let a shrinker or an
+    /// exhaustive search take control of the run.
     #[doc(hidden)]
     pub fn run_once(mut self, load: Load) -> Run {
         let factory = self.node_factory.take().expect("a simulation needs nodes");

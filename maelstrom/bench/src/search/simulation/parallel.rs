@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::thread;
 
-/// Calls `work` for each job, using all cores, until `work` returns a value. Returns the value of the earliest such
-/// job.
+/// Calls `work` for each job, using all cores, until `work` returns a value. If several jobs produce a value, returns
+/// the value of the one that comes first in `jobs`.
 ///
 /// Jobs start in order, and every started job runs to completion, so the result does not depend on thread scheduling.
 pub fn find_on_all_cores<T, R: Send>(

@@ -1,9 +1,9 @@
 //! Describes which parts of a run are kept when it is shrunk.
 //!
-//! A run consists of numbered decisions of several kinds: operations, fault activations, the adversary's moves, and
-//! message faults (a single message being lost, duplicated, delayed or blocked). A [`Reduction`] keeps a subset of each
-//! kind, and bounds the node count, the client count and the duration. A reduction and a seed together determine the
-//! run. The text form of a reduction is called a replay token.
+//! A run consists of numbered decisions of several kinds: operations, fault activations, the moves of the adversary (a
+//! nemesis that attacks in rounds), and message faults (a single message being lost, duplicated, delayed or blocked). A
+//! [`Reduction`] keeps a subset of each kind, and bounds the node count, the client count and the duration. A reduction
+//! and a seed together determine the run. The text form of a reduction is called a replay token.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -27,8 +27,8 @@ const INDEX_MAX: u64 = 10_000_000;
 /// The parts of a run that remain after shrinking.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reduction {
-    /// The zero-based index of the run to reduce, since a scenario may execute several runs. The other runs are
-    /// unchanged.
+    /// The zero-based index of the run to reduce, since a scenario (the body of a test) may execute several runs. The
+    /// other runs are unchanged.
     pub run: u64,
     /// The maximum number of nodes.
     pub nodes: Option<usize>,
@@ -47,12 +47,13 @@ pub struct Reduction {
     pub messages: Kept,
     /// The adversary's moves to keep.
     pub moves: Kept,
-    /// The scheduled commands to keep.
+    /// The scheduled commands to keep. These are manual requests and faults, each given for a fixed time.
     pub commands: Kept,
     /// A salt for the random choices of the nodes and for the adversary's choice of targets. With 0, those choices are
     /// the same as in the original run. The salt does not affect operations, faults or the adversary's rounds.
     pub variation: u64,
-    /// A change that a replay makes to verify a suspected cause. It is not part of the replay token.
+    /// A change to the network's faults, which a replay makes to verify the suspected cause of a failure. It is not
+    /// part of the replay token.
     pub intervention: Option<Intervention>,
     /// Whether a replay of Rust nodes records their states, for a report. This is not part of the replay token either.
     pub watches_states: bool,
@@ -67,9 +68,9 @@ impl Reduction {
         }
     }
 
-    /// Caps the node count, the client count and the time limit at this reduction's bounds. Faults still end at the
-    /// same time, so a shorter run has a shorter fault-free tail. If the reduction keeps some adversary moves but no
-    /// operations, the rate becomes 0, and the main phase ends with the adversary's last round.
+    /// Caps the node count, the client count and the time limit at this reduction's bounds. The time saved is taken
+    /// from the fault-free tail first, so faults end earlier only if the tail is used up. If the reduction keeps some
+    /// adversary moves but no operations, the rate becomes 0, and the main phase ends with the adversary's last round.
     pub fn bound(&self, settings: &mut Settings, fault_free_tail: &mut Duration) {
         if let Some(nodes) = self.nodes {
             settings.nodes.truncate(nodes);

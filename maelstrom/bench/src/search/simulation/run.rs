@@ -30,9 +30,9 @@ pub struct Run {
     pub(super) virtual_time: Duration,
     /// The message log, if all messages were recorded.
     pub(super) messages: Option<MemoryLog>,
-    /// Whether the clients were scripted.
+    /// Whether the clients executed fixed lists of operations instead of generated ones.
     pub(super) has_scripted_clients: bool,
-    /// Whether fault scripts controlled the network.
+    /// Whether fault scripts (async functions that the test supplied) controlled the network.
     pub(super) has_fault_scripts: bool,
 }
 
@@ -57,8 +57,8 @@ fn first_difference<T: PartialEq>([a, b]: [&[T]; 2]) -> Option<(usize, [Option<&
 }
 
 impl Run {
-    /// Prepares `plan` for a run, which keeps all messages and log lines in memory if `logs_messages` is set. Returns a
-    /// function that checks the outcome. That function also takes the elapsed virtual time.
+    /// Prepares `plan` for a run. If `logs_messages` is set, the run keeps all messages and log lines in memory.
+    /// Returns a function that checks the outcome. That function also takes the elapsed virtual time.
     pub(super) fn prepare(
         plan: &mut Plan,
         description: String,
@@ -133,10 +133,10 @@ impl Run {
 
     /// Panics unless the run completed and the workload's own checker accepts it.
     ///
-    /// This is weaker than `assert_valid`, because frequent faults can prevent progress. Some kinds of operation may
-    /// never succeed, and an unknown verdict is accepted if fewer than two operations succeeded. With [scripted
-    /// clients](super::Load::client), an unknown verdict is always accepted, because some schedules produce a history
-    /// with nothing to check.
+    /// Use this instead of `assert_valid` if frequent faults can prevent progress. It accepts a run in which some kinds
+    /// of operation never succeed. An unknown verdict is accepted if fewer than two operations succeeded. With
+    /// [scripted clients](super::Load::client), an unknown verdict is always accepted, because some orders of events
+    /// produce a history with nothing to check.
     pub fn assert_safe(&self) {
         self.assert_not_aborted();
         let analysis = self.results.workload();
@@ -218,7 +218,7 @@ impl Run {
         &self.outcome.history
     }
 
-    /// Returns the journal of network messages.
+    /// Returns the journal, which holds the message counts and the recorded send and receive events.
     pub fn journal(&self) -> &Journal {
         &self.outcome.journal
     }
@@ -284,8 +284,8 @@ impl Run {
         if failures.len() > 1 {
             failures.remove(ErrorType::Unseen.name());
         }
-        // Count availability only if the requirement is `total`, which a single failed operation violates. A fractional
-        // requirement is meaningless in a shrunk run.
+        // Count availability only if the requirement is `total`, which a single failed operation violates. The shrinker
+        // compares these kinds between a run and its smaller versions, where a required fraction is meaningless.
         let availability = self.results().availability();
         if failures.is_empty()
             && availability.required == Some(Availability::Total)

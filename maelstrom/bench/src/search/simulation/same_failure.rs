@@ -1,4 +1,4 @@
-//! Defines "the same failure" for all shrinkers.
+//! Defines "the same failure" for all shrinkers, which search for a smaller version of a failing run.
 
 use std::collections::BTreeSet;
 
@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 /// both runs, and the second holds the fault kinds that their explanations cite as causes. In each pair, the smaller
 /// run comes first.
 ///
-/// The smaller run must show at least one of the original's anomalies, and no new ones. If the original's explanation
-/// cites any faults, the smaller run's explanation must not cite a new fault kind.
+/// The smaller run must show no new anomalies. If the original has any anomalies, the smaller run must show at least
+/// one of them. If the original's explanation cites any faults, the smaller run's explanation must not cite a new fault
+/// kind.
 pub fn is_same_failure(
     [anomalies, original_anomalies]: [&BTreeSet<String>; 2],
     [faults, original_faults]: [&BTreeSet<String>; 2],

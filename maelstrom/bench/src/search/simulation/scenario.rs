@@ -1,4 +1,5 @@
-//! Reports a scenario's progress, its result, and the command that replays a failure.
+//! Reports a scenario's progress, its result, and the command that replays a failure. A scenario is a test that runs
+//! many times: either with many seeds, or with many schedules (orders of events) in an exhaustive search.
 //!
 //! With `EDDY_SIM_REPORT` set, as in `make sim`, each scenario prints a line and each failure prints a paragraph. This
 //! output goes directly to stderr, because the test harness hides the output of passing tests.
@@ -23,7 +24,7 @@ use crate::{panics, progress};
 pub(super) const NONDETERMINISM_HINT: &str = "A node may use only its own randomness and clocks: `select!` needs `biased;`, \
      and a HashMap's order changes between runs.";
 
-/// A test that runs many seeds. This type reports the test's progress and result.
+/// A test that runs many seeds or schedules. This type reports the test's progress and result.
 pub(super) struct Scenario {
     /// The test's module path and name, such as `faults::nothing_is_lost`.
     pub(super) name: String,
@@ -31,13 +32,14 @@ pub(super) struct Scenario {
     command: String,
     /// The heading in the report: the package name, followed by the name of the test binary if that is different.
     heading: String,
+    /// Whether `EDDY_SIM_REPORT` is set.
     is_reporting: bool,
     started_at: Instant,
 }
 
 /// The report on a seed or a schedule for which the scenario panicked.
 pub(super) struct Failure {
-    /// The seed, or `None` for a schedule.
+    /// The failing seed, or `None` if a schedule failed.
     pub(super) seed: Option<Seed>,
     pub(super) replay_command: String,
     /// The text of the report.
@@ -170,7 +172,8 @@ impl Scenario {
         }
     }
 
-    /// Prints the summary line and the failure. `work` is printed before the scenario's name, and `faults` after it.
+    /// Prints the summary line and the failure. `work` describes how much was run, and is printed before the scenario's
+    /// name. `faults` lists the faults that had an effect, and is printed after the name.
     fn finish(&self, result: &ShardResult, work: &str, faults: &str, failure: Option<Failure>) {
         if let Err(error) = result.append() {
             panic!("{error:#}");

@@ -14,12 +14,14 @@ pub(super) struct Script(Rc<RefCell<State>>);
 #[derive(Debug, Default)]
 struct State {
     operations: Vec<VecDeque<Invocation>>,
-    /// Whether a thread must be released before each operation.
+    /// Whether each thread waits for a call to `release_thread` before each operation. The exhaustive search uses this
+    /// to control when operations start.
     has_manual_release: bool,
     /// The thread that was released to start its next operation.
     released_thread: Option<usize>,
     has_started: bool,
     is_finished: bool,
+    /// For each thread, whether it has no operation in progress.
     is_free: Vec<bool>,
     /// The client entries added to the history since they were last taken.
     new_entries: Vec<Operation>,
@@ -58,7 +60,7 @@ impl Script {
         }
     }
 
-    /// Allows a ready thread to start its next operation.
+    /// Allows an idle thread to start its next operation.
     pub(super) fn release_thread(&self, thread: usize) {
         self.0.borrow_mut().released_thread = Some(thread);
     }

@@ -86,7 +86,8 @@ fn scale_seed_count(count: u64) -> u64 {
     }
 }
 
-/// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. A reduction describes a shrunk run.
+/// Parses the reduction in `EDDY_SHRUNK`, if that variable is set. A reduction lists the parts of a failing run that
+/// remain after the run has been shrunk.
 fn reduction_from_env() -> Option<Reduction> {
     let token = std::env::var("EDDY_SHRUNK").ok()?;
     assert!(

@@ -1,8 +1,8 @@
 //! Splits seeds into shards, so that the work can be spread over several machines.
 //!
-//! `EDDY_SHARD=3/16` runs shard 3 of 16. A seed's shard depends only on the seed and the scenario's name, so every seed
-//! belongs to exactly one shard. The assignment is offset by a hash of the name, so that scenarios with few seeds do
-//! not all run on the first machine.
+//! `EDDY_SHARD=3/16` runs shard 3 of 16. A seed's shard depends only on the seed and the name of the scenario (the
+//! test), so every seed belongs to exactly one shard. The assignment is offset by a hash of the name, so that scenarios
+//! with few seeds do not all run on the first machine.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -53,7 +53,7 @@ impl Shard {
         self.count == 1
     }
 
-    /// Returns how many of `total` consecutive seeds belong to this shard, rounded up.
+    /// Returns the maximum number of seeds that belong to one shard, out of `total` consecutive seeds.
     pub fn share_of(self, total: u64) -> u64 {
         total.div_ceil(self.count)
     }
@@ -83,7 +83,7 @@ pub struct ShardResult {
     pub shard: Shard,
     /// The number of runs.
     pub runs: u64,
-    /// The number of schedules, if the scenario is an exhaustive search.
+    /// The number of schedules (orders of events) that were tried, if the scenario is an exhaustive search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schedules: Option<u64>,
     /// The virtual time of all runs, in seconds.

@@ -5,14 +5,15 @@
 //! that still fails is reduced further. Lists are reduced with [`delta_debug`]. The search is deterministic. It ends
 //! when no smaller run fails, or when its budget is exhausted.
 //!
-//! An adversary's attack is reduced [by sampling](super::smaller_attack) instead.
+//! The attack of the adversary (a nemesis that injects targeted faults in rounds) is reduced [by
+//! sampling](super::smaller_attack) instead.
 //!
 //! A smaller run must show the same failure. It must also be a fair test that correct nodes can pass, so the recovery
 //! period and the final phase are never shortened. Finally, the smaller run's failure must not depend on a fault kind
 //! that played no part in the original failure.
 //!
-//! The search works with any [function that replays a run with a reduction](Replay). Module [`closure`] provides that
-//! function for the closures of tests.
+//! The search works with any [function that replays a run with a reduction](Replay). A reduction lists the parts of the
+//! run to keep. If a test builds its run inside a closure, module [`closure`] provides the replay function.
 
 mod search;
 
@@ -23,7 +24,8 @@ use super::reduction::Reduction;
 use super::{Run, closure};
 pub use search::{Shrunk, shrink_replays};
 
-/// The default search budget, in multiples of the failing run's cost. `EDDY_SHRINK` overrides it.
+/// The default search budget, in multiples of the failing run's cost. The cost of a run is its number of messages and
+/// operations. `EDDY_SHRINK` overrides it.
 const DEFAULT_BUDGET: u64 = 60;
 
 /// A function that executes a deterministic run with a reduction.
@@ -39,9 +41,9 @@ pub fn shrink_budget() -> Result<u64, String> {
     Ok(super::seeds::try_number_from_env("EDDY_SHRINK")?.unwrap_or(DEFAULT_BUDGET))
 }
 
-/// Shrinks the failing run of a scenario, explains the result, and stores it under `EDDY_REPORT_DIR` (default:
-/// `store`). `replay_command` replays the original run. Returns the lines of a report, or `None` if the scenario failed
-/// for a reason other than the run's verdict, or if the budget is 0.
+/// Shrinks the failing run of a scenario (the body of a test), explains the result, and stores it under
+/// `EDDY_REPORT_DIR` (default: `store`). `replay_command` replays the original run. Returns the lines of a report, or
+/// `None` if the scenario failed for a reason other than the run's verdict, or if the budget is 0.
 pub(super) fn shrink_and_report(
     run_index: u64,
     budget: u64,
@@ -73,7 +75,7 @@ pub(super) fn shrink_and_report(
 }
 
 /// Replays a failing run with more and more parts removed. Returns the smallest run that still fails in the same way,
-/// with all its messages recorded. Returns `None` if the original run is valid.
+/// with all its messages recorded. Returns `None` if the original run is valid, or if `budget` is 0.
 ///
 /// The total cost of the replays, counted in messages and operations, is at most `budget` times the cost of the
 /// original run. `simulate` must produce the same run on every call.
@@ -104,7 +106,8 @@ pub fn shrink(budget: u64, simulate: impl Fn() -> Run) -> Option<Run> {
 }
 
 /// Shrinks a run as [`shrink`] does, and applies the same reduction to `simulate_other`, which runs a different node
-/// implementation. Callers use this to check that correct nodes still pass the reduced test.
+/// implementation. Returns the smallest run of `simulate`, followed by the reduced run of `simulate_other`. Callers use
+/// this function to check that correct nodes still pass the reduced test.
 #[doc(hidden)]
 pub fn shrink_beside(
     budget: u64,

@@ -1,5 +1,8 @@
 //! Generates smaller versions of an adversary's attack for the shrinker to try.
 //!
+//! The adversary is a nemesis that attacks the cluster in rounds. Each round consists of *moves*, such as injecting a
+//! fault or sending a request. The shrinker searches for a smaller run that fails in the same way.
+//!
 //! With random election timeouts, removing one of the adversary's moves changes everything that follows, so a smaller
 //! attack reproduces the failure only with some probability. Delta debugging would discard such an attack after one
 //! trial. Instead, the shrinker repeatedly samples a smaller attack along with new randomness for the nodes, and
@@ -25,9 +28,10 @@ pub(super) struct RecordedAttack {
     moves: BTreeSet<MoveId>,
     /// The moves that sent the witnesses, which are the operations that demonstrate the failure.
     witnesses: BTreeSet<MoveId>,
-    /// The moves that sent any operation.
+    /// All moves that sent an operation, whether or not it is a witness.
     request_moves: BTreeSet<MoveId>,
-    /// The round in which the last witness completed. Witnesses in the final phase are ignored.
+    /// The round in which the last witness completed. Witnesses among the final operations, which run after the attack,
+    /// are ignored.
     failure_round: u64,
 }
 
@@ -65,7 +69,8 @@ impl RecordedAttack {
         self.select_moves(|_| true)
     }
 
-    /// Returns the moves up to `extra_rounds` rounds after the failure. The run is unchanged up to that point.
+    /// Returns the moves up to `extra_rounds` rounds after the failure. A replay with these moves matches the original
+    /// run up to that point.
     pub fn moves_until_failure(&self, extra_rounds: u64) -> Kept {
         self.select_moves(|id| id.round() <= self.failure_round + extra_rounds)
     }

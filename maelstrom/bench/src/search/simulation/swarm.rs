@@ -38,13 +38,13 @@ use crate::net::Latency;
 use crate::seed::{ChaCha8Rng, Seed};
 use crate::workload::{AnyWorkload, Workload};
 
-/// A sanity-check threshold. A fault kind that was sampled at least this many times must have had an effect in some
-/// run.
+/// If a fault kind was sampled at least this many times but had no effect in any run, [`Swarm::for_each`] panics.
 const MIN_SAMPLES_FOR_EFFECT_CHECK: usize = 5;
 
-/// The candidate cluster sizes for runs with the adversary. A size's weight is the number of times it is listed. Three
-/// nodes reach rare states with the fewest messages, but some bugs need five. The size that the swarm originally
-/// sampled is also a candidate, with weight one.
+/// The candidate cluster sizes for runs with the adversary, which attacks the cluster in rounds of targeted faults and
+/// requests. A size's weight is the number of times it is listed. Three nodes reach rare states with the fewest
+/// messages, but some bugs need five. The size that was sampled from the swarm's node range is also a candidate, with
+/// weight one.
 const ADVERSARY_CLUSTER_SIZES: [usize; 7] = [3, 3, 3, 3, 3, 5, 5];
 
 /// The maximum mean latency in runs with the adversary. With higher latency, a round of the attack would end before its
@@ -118,7 +118,8 @@ impl Swarm {
         }
     }
 
-    /// Sets the length of the main phase, and of the fault-free period at its end.
+    /// Sets the length of the main phase, in which clients generate operations, and of the fault-free period at its
+    /// end.
     pub fn time_limit(self, time_limit: Duration, fault_free_tail: Duration) -> Swarm {
         let load = self.load.time_limit(time_limit);
         let load = load.fault_free_tail(fault_free_tail);
@@ -191,6 +192,7 @@ impl Swarm {
         let nodes = *sizes.choose(rng).expect("the sampled size is in range");
         let client_count = nodes * config.clients_per_node();
         let mut load = config.load.concurrency(client_count);
+        // The list is empty if the workload has no request that the adversary could send for this read.
         let probe = load.workload.probe(Access::Read(0), "n0", &load.settings);
         if !probe.is_empty() && rng.random_bool(ADVERSARY_ONLY_PROBABILITY) {
             load = load.rate(0.0).fault_free_tail(Duration::ZERO);
@@ -215,7 +217,8 @@ impl Swarm {
         }
     }
 
-    /// Runs a scenario with the configuration of each seed. `seeds` is the default number of seeds.
+    /// Runs a scenario (the body of a test) with the configuration of each seed. `seeds` is the number of seeds, which
+    /// `EDDY_SEEDS` overrides.
     ///
     /// # Panics
     ///

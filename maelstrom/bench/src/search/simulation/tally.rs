@@ -1,4 +1,5 @@
-//! Totals over the runs of one scenario: how much was simulated, and which faults had an effect.
+//! Totals over the runs of one scenario (the body of a test that runs with many seeds): how much was simulated, and
+//! which faults had an effect.
 
 use std::cell::RefCell;
 use std::fmt;

@@ -51,7 +51,7 @@ impl Test {
         self.map_load(|load| load.rate(rate))
     }
 
-    /// Sets the length of the main phase.
+    /// Sets the length of the main phase, in which clients generate operations.
     pub fn time_limit(self, time_limit: Duration) -> Test {
         self.map_load(|load| load.time_limit(time_limit))
     }
@@ -67,8 +67,8 @@ impl Test {
     /// # Errors
     ///
     /// Returns an error if the test has no nodes, the workload cannot run with these settings, the program cannot be
-    /// started, or real processes are combined with a script or outages. A run that aborts later is not an error: see
-    /// [`Run::failure`].
+    /// started, or real processes are combined with a fault script or outages, both of which need virtual time. A run
+    /// that aborts later is not an error: see [`Run::failure`].
     pub fn run(mut self) -> Result<Run> {
         let load = self.load.clone();
         self.validate(&load)?;

@@ -1,6 +1,6 @@
-//! Detects a seed that never finishes.
+//! A watchdog that detects when a test's run with one seed never finishes.
 //!
-//! The simulated host detects a node that spins or never yields. The watchdog catches other hangs, such as a scenario
+//! The simulated host detects a node that spins or never yields. The watchdog catches other hangs, such as test code
 //! that waits for an event that never happens.
 //!
 //! The watchdog counts its periodic checks instead of reading a clock, so that a suspended process is not mistaken for
@@ -28,7 +28,8 @@ pub(super) fn watch<T>(work: impl FnOnce() -> T, on_hang: impl FnOnce() + Send) 
     })
 }
 
-/// Waits until the sender of `done_receiver` is dropped. Returns `true` if that takes too many checks.
+/// Waits until the sender of `done_receiver` is dropped. Gives up and returns `true` if the sender still exists after
+/// [`MAX_CHECKS`] checks.
 fn is_stuck(done_receiver: &Receiver<()>, interval: Duration) -> bool {
     (0..=MAX_CHECKS).all(|_| done_receiver.recv_timeout(interval) == Err(RecvTimeoutError::Timeout))
 }

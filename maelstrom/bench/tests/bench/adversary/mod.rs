@@ -1,5 +1,5 @@
 //! Tests that the adversary drives flawed Raft implementations into non-linearizable histories, and that a correct
-//! implementation passes.
+//! implementation passes. The adversary is a nemesis that attacks the cluster with targeted faults and requests.
 
 mod raft;
 
@@ -126,6 +126,7 @@ fn attack_is_deterministic_and_never_duplicates_messages() {
     assert!(run.history().iter().any(|op| op.kind == Kind::Ok));
 }
 
+/// In a stall, the adversary holds back messages for a while. The history records both its start and its end.
 #[test]
 fn every_stall_delivers_its_held_messages() {
     let mut total_stalls = 0;

@@ -13,7 +13,8 @@ const BATCH_MAX: usize = 50;
 pub enum Flaw {
     /// The leader answers reads from its own state.
     LocalRead,
-    /// The leader answers reads locally, within a lease that starts when an acknowledgement arrives.
+    /// The leader answers reads locally, within a lease that wrongly starts when an acknowledgment arrives, not when
+    /// the heartbeat was sent.
     Lease,
     /// The leader matches a waiting client to a log entry by index only, ignoring the term.
     ReplacedEntry,
@@ -54,14 +55,23 @@ pub struct Entry {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    Vote { last: (u64, usize) },
-    Voted { granted: bool },
+    /// A vote request, with the term and the index of the candidate's last entry.
+    Vote {
+        last: (u64, usize),
+    },
+    Voted {
+        granted: bool,
+    },
     Append(Append),
-    Appended { success: bool, index: usize },
+    Appended {
+        success: bool,
+        index: usize,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
 pub struct Append {
+    /// The term and the index of the entry that precedes `entries`.
     previous: (u64, usize),
     entries: Vec<Entry>,
     commit: usize,
@@ -92,6 +102,7 @@ struct State {
     voted_for: Option<String>,
     leader: Option<String>,
     votes: BTreeSet<String>,
+    /// When the next heartbeat (for a leader) or election (for other roles) is due. `None` means immediately.
     deadline: Option<Instant>,
     log: Vec<Entry>,
     commit_index: usize,

@@ -2,11 +2,11 @@
 //! as soon as it receives them.
 //!
 //! The follower must commit only the entry that it receives, not its whole log. Suppose that the leader sends entry A,
-//! a new member joins, and the leader sends entry B. If B overtakes A, committing the whole log on receipt of A also
-//! commits B, which the new member has not stored yet.
+//! a new member joins, and the leader sends entry B. If B reaches the follower before A, committing the whole log on
+//! receipt of A also commits B, which the new member has not stored yet.
 //!
-//! The cluster is as small as the bug allows: n0 is the leader, n1 is the follower, and n2 joins later. Every `send` to
-//! the leader returns an indefinite error before anything is replicated.
+//! The cluster is as small as the bug allows: n0 is the leader, n1 is the follower, and n2 joins later. The leader
+//! answers every `send` with an indefinite error, without waiting for replication.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +20,7 @@ use glomers::prelude::*;
 
 use super::assert_found;
 
+/// A node's log: the message at each offset.
 type Journal = BTreeMap<usize, Value>;
 
 /// The offsets and messages of a poll, by key.

@@ -19,9 +19,19 @@ type Entry = (u64, Option<u64>);
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Request {
-    Txn { txn: Vec<(String, u64, Value)> },
-    Vote { term: u64, last: u64, length: usize },
-    Append { term: u64, log: Vec<Entry> },
+    Txn {
+        txn: Vec<(String, u64, Value)>,
+    },
+    /// A vote request. `last` is the term of the candidate's last entry, and `length` is the length of its log.
+    Vote {
+        term: u64,
+        last: u64,
+        length: usize,
+    },
+    Append {
+        term: u64,
+        log: Vec<Entry>,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -33,7 +43,8 @@ enum Reply {
 }
 
 struct Server {
-    /// Whether a new leader first appends a no-op in its own term. Committing that entry by counting replicas is safe.
+    /// Whether a new leader first appends a no-op in its own term. Committing that entry by counting replicas is safe,
+    /// so this is `true` in the correct version.
     appends_no_op: bool,
     term: Cell<u64>,
     log: RefCell<Vec<Entry>>,

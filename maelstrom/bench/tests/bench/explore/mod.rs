@@ -1,5 +1,6 @@
 //! Tests the exhaustive search on buggy nodes. Each bug needs one particular order of events. The search must find each
-//! bug in a small scope, and the correct version of each node must pass under every schedule.
+//! bug in a small scope (a bound on the number of faults). The correct version of each node must pass under every
+//! schedule (order of events) in that scope.
 
 mod commit_rule;
 mod figure_8;

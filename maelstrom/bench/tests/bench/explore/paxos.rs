@@ -16,6 +16,7 @@ use super::assert_found;
 #[derive(Clone, Copy, Debug, Default)]
 struct Acceptor {
     promised: u64,
+    /// The ballot and the value of the last accepted proposal.
     accepted: Option<(u64, u64)>,
 }
 

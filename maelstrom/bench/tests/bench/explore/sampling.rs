@@ -1,4 +1,5 @@
-//! Measures how many sampled schedules it takes to find each bug, for the table in `docs/simulation.md`.
+//! Measures how many random schedules (orders of events) it takes to find each bug, for the table in
+//! `docs/simulation.md`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -34,7 +35,7 @@ fn run_fails(run: RunFn, simulation: Simulation) -> bool {
     catch_unwind(AssertUnwindSafe(|| run(simulation, true))).is_err()
 }
 
-/// Measures the mean runs to failure when random latencies determine the schedule, as in a swarm test.
+/// Measures the mean runs to failure when random latencies determine the schedule, as in an ordinary simulation.
 fn measure_with_random_latencies(
     run: RunFn,
     crashes: usize,
@@ -64,7 +65,8 @@ fn measure_with_sampled_schedules(run: RunFn, crashes: usize, sampling: Sampling
     mean_runs_to_failure(failure_count.into_inner(), search_result.runs)
 }
 
-/// Prints a table, and asserts nothing.
+/// Prints a table, and asserts nothing. The column `pump` is the default network, in which a message can be blocked
+/// behind one that is due later. In the column `latencies`, messages arrive independently.
 #[test]
 #[ignore = "a measurement that takes minutes"]
 #[expect(clippy::print_stdout, reason = "the table is the result")]

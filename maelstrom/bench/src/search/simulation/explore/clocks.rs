@@ -1,8 +1,9 @@
 //! Gives each node its own clock, which advances independently of the others.
 //!
 //! In the asynchronous model, a node cannot assume anything about the speed of another node's clock. Each node
-//! therefore runs on its own host, where time advances only when the schedule says so. If the nodes depend on clock
-//! rates, as with leases, they all share one host and one clock instead.
+//! therefore runs on its own host, where time advances only when the schedule (the order of events being explored)
+//! contains a timeout for that node. If the nodes depend on clock rates, as with leases, they all share one host and
+//! one clock instead.
 
 use std::time::Duration;
 

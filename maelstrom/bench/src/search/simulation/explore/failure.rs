@@ -1,4 +1,7 @@
 //! Shrinks a failing schedule, and describes the result step by step.
+//!
+//! A schedule is a sequence of steps, such as delivering a message or invoking an operation. The scenario is the body
+//! of the test, which panics if the schedule fails.
 
 use std::any::Any;
 
@@ -183,7 +186,8 @@ fn describe_operations(operations: &[Operation], trace: &Trace) -> String {
     text
 }
 
-/// Describes a message body without `msg_id` and `in_reply_to`, as in `vote {"term":3}`.
+/// Describes a message body without `msg_id` and `in_reply_to`, as in `vote {"term":3}`. `content` holds the sender's
+/// index, a space, and the body.
 fn describe_body(content: &str) -> String {
     let body = content.split_once(' ').map_or("", |(_, body)| body);
     let text = match serde_json::from_str::<serde_json::Map<String, Json>>(body) {

@@ -1,4 +1,5 @@
-//! The host that executes a schedule. Whenever all nodes are idle, the host chooses the next step.
+//! The host that executes a schedule, which is a sequence of steps such as message deliveries, timeouts and crashes.
+//! Whenever all nodes are idle, the host chooses the next step.
 //!
 //! To the runner, this is an ordinary host. A step includes its immediate consequences: the node runs until it is idle,
 //! and clients receive their replies. Messages between servers stay in flight until a step delivers them.
@@ -8,14 +9,15 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 
 use super::clocks::Clocks;
-use super::ledger::StepTracker;
 use super::step::{Effect, Step};
 use super::trace::{Continuation, EndReason, Strategy, Trace};
+use super::tracker::StepTracker;
 use crate::host::{Event, Host};
 use crate::net::InFlight;
 use crate::simulation::script::Script;
 
-/// The time that one step takes on the clients' clock. It gives the entries of the history distinct timestamps.
+/// The time that one step takes on the clients' clock, which by default is separate from the nodes' clocks. This
+/// duration gives the entries of the history distinct timestamps.
 const STEP_DURATION: Duration = Duration::from_millis(1);
 
 /// The maximum time that passes at a node in one step. A node that sends nothing for this long is assumed to be waiting
@@ -35,6 +37,7 @@ pub(super) struct ScheduledHost {
     now: Duration,
     /// How long the nodes run freely before the first step.
     warm_up: Duration,
+    /// The earliest time at which the warm-up ends, or `None` until the nodes have been set up.
     steps_begin_at: Option<Duration>,
     is_warmed_up: bool,
     /// Whether the nodes run freely after the last step.

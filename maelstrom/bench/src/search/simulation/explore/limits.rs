@@ -1,4 +1,7 @@
 //! Limits on the optional steps of a schedule: crashes, timeouts, and lost or duplicated messages.
+//!
+//! A schedule is a sequence of steps. Its other steps deliver messages and invoke operations. A step is *enabled* if it
+//! can happen next.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -17,12 +20,13 @@ pub(super) struct Limits {
     pub(super) has_shared_clock: bool,
     /// Whether partial-order reduction is enabled. It skips schedules that no node or client can distinguish.
     pub(super) uses_reduction: bool,
-    /// The number of initial steps that are explored without partial-order reduction. This lets each shard enumerate
-    /// the same prefixes without coordination.
+    /// The number of initial steps that are explored without partial-order reduction. This lets each shard (one
+    /// machine's part of the search) enumerate the same prefixes without coordination.
     pub(super) unreduced_steps: usize,
 }
 
-/// The local states in which a node is waiting only for messages. A timeout in such a state has no effect.
+/// The states in which a node is waiting only for messages, each identified by a hash of the node's past events. A
+/// timeout in such a state has no effect.
 #[derive(Default)]
 pub(super) struct IdleStates(Mutex<BTreeSet<(Location, u64)>>);
 
@@ -53,7 +57,8 @@ impl Limits {
         !self.uses_reduction || depth < self.unreduced_steps
     }
 
-    /// Returns the branches to explore from the state reached after `depth` steps, apart from those that races require.
+    /// Returns the alternative next steps to explore from the state reached after `depth` steps. Module `races` finds
+    /// further alternatives, which reverse the order of two dependent steps.
     ///
     /// An optional step at a node is tried before each other step at that node, and at the end of the schedule. Other
     /// positions need not be tried, because the optional step would commute with the step that follows it.

@@ -50,20 +50,20 @@
 //! commute.
 //!
 //! Three things are the same in every schedule. First, a node runs until it is idle before anything else happens.
-//! Second, client requests and replies arrive immediately. This makes operations as short as possible, so it hides no
-//! violation that a checker could detect. Third, services such as `seq-kv` sample the staleness of their replies from a
-//! fixed seed.
+//! Second, client requests and replies arrive immediately. This makes operations as short as possible, and shorter
+//! operations only make the checkers stricter. Third, services such as `seq-kv` sample the staleness of their replies
+//! from a fixed seed.
 
 mod clocks;
 mod failure;
 mod host;
-mod ledger;
 mod limits;
 mod races;
 mod sampler;
 mod search;
 mod step;
 mod trace;
+mod tracker;
 mod tree;
 
 #[cfg(test)]
@@ -240,10 +240,10 @@ struct CheckResult {
 }
 
 impl CheckResult {
-    /// Returns whether both runs fail in the same way. The verdicts must match too. Otherwise an empty run, whose
-    /// verdict is unknown, could pass for a smaller example of the failure.
+    /// Returns whether both runs fail in the same way. This compares the verdicts as well as the anomalies. Otherwise
+    /// an empty run, whose verdict is unknown, could pass for a smaller example of the failure.
     fn fails_like(&self, other: &CheckResult) -> bool {
-        // Exhaustive search does not attribute a failure to faults.
+        // Exhaustive search does not determine which faults caused a failure, so both sets of causes are empty.
         let faults = BTreeSet::new();
         self.verdict == other.verdict
             && super::is_same_failure([&self.failures, &other.failures], [&faults, &faults])

@@ -1,9 +1,11 @@
-//! Finds the steps of a finished run that could have happened in a different order.
+//! Finds the steps of a finished run that could have happened in a different order. A step is one event, such as the
+//! delivery of a message.
 //!
 //! Two steps race if their order can affect the outcome and no causal chain forces that order. For each race, the
-//! search must also try the reverse order, starting from the state before the earlier step. The choice of the branch is
-//! based on Flanagan and Godefroid ("Dynamic partial-order reduction for model checking software", 2005) and on the
-//! source sets of Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order reduction", 2014).
+//! search must also try the reverse order, starting from the state before the earlier step. The choice of the step to
+//! take from that state is based on Flanagan and Godefroid ("Dynamic partial-order reduction for model checking
+//! software", 2005) and on the source sets of Abdulla, Aronis, Jonsson and Sagonas ("Optimal dynamic partial order
+//! reduction", 2014).
 
 use super::step::{Effect, Step};
 
@@ -14,7 +16,7 @@ pub(super) struct ExecutedStep {
     /// The index of the step that enabled this one, either by sending its message or by completing the client's
     /// previous operation.
     pub(super) enabled_by: Option<usize>,
-    /// A hash of all earlier events at this step's location.
+    /// A hash of all earlier events at this step's location, such as the receiving node.
     pub(super) local_state: u64,
 }
 
@@ -24,7 +26,7 @@ pub(super) struct Reversal {
     /// The length of the prefix that stays unchanged.
     pub(super) prefix_len: usize,
     /// The steps that can come first after the prefix (the "initials" of Abdulla et al.). Exploring one of them is
-    /// enough, and the first in the list is always enabled.
+    /// enough, and the first in the list can always be taken.
     pub(super) initials: Vec<Step>,
 }
 

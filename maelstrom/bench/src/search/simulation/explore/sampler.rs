@@ -1,4 +1,7 @@
-//! Samples random schedules, for scopes that are too large to search exhaustively.
+//! Samples random schedules, for use when there are too many schedules to search exhaustively.
+//!
+//! A schedule is a sequence of steps, such as delivering a message or invoking an operation. A step is *enabled* if it
+//! can happen next. Crashes, timeouts, losses and duplications are *optional* steps, and each kind has a limit.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +18,10 @@ use crate::seed::{ChaCha8Rng, Seed};
 pub enum Sampling {
     /// Chooses each enabled step with equal probability.
     Uniform,
-    /// Assigns priorities to causal chains of steps. At a few random points, the chain that would run next drops to the
-    /// lowest priority. Most bugs need only a few such points. See Ozkan et al., "Randomized testing of distributed
-    /// systems with probabilistic guarantees" (2018), which builds on PCT by Burckhardt et al. (2010).
+    /// Assigns priorities to causal chains, in which each step enables the next one. At a few random points, the chain
+    /// that would run next drops to the lowest priority. Most bugs need only a few such points. See Ozkan et al.,
+    /// "Randomized testing of distributed systems with probabilistic guarantees" (2018), which builds on PCT by
+    /// Burckhardt et al. (2010).
     Priorities,
     /// Assigns each step a random priority, which is resampled whenever another step happens at the same node. This is
     /// partial order sampling (Yuan, Yang and Gu, 2018).
@@ -55,7 +59,7 @@ enum PriorityKey {
     Step(Step),
 }
 
-/// An enabled step, and the index of the step that enabled it.
+/// An enabled step, and the index of the step that enabled it, if any.
 pub(super) type EnabledStep = (Step, Option<usize>);
 
 impl Sampler {
@@ -160,7 +164,7 @@ impl Sampler {
         chosen_step
     }
 
-    /// Occasionally returns an optional step, within the limits of the scope.
+    /// Occasionally returns an optional step, as long as the limit for its kind has not been reached.
     fn sample_optional_step(&mut self, enabled_steps: &[EnabledStep]) -> Option<Step> {
         let nodes = self.limits.nodes;
         let node = self.rng.random_range(0..nodes);

@@ -1,4 +1,7 @@
 //! Drives the search over all schedules, in parallel on all cores.
+//!
+//! A schedule is one order of a run's steps, such as message deliveries and crashes. A scope bounds the faults that a
+//! schedule may contain. The scenario is the body of the test, and runs once per schedule.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -19,7 +22,7 @@ use crate::simulation::scenario::{NONDETERMINISM_HINT, Scenario};
 use crate::simulation::seeds::number_from_env;
 use crate::simulation::shard::Shard;
 
-/// The number of initial steps that determine which shard a schedule belongs to.
+/// The number of initial steps that determine which shard a schedule belongs to. Shards split a search across machines.
 const SHARD_PREFIX_STEPS: usize = 3;
 
 /// Runs a scenario for every schedule in a scope, on all cores.
@@ -107,7 +110,7 @@ fn replay_schedule(scope: &Scope, steps: &[Step], scenario: &impl Fn(&Order)) ->
 
 /// A schedule to run.
 enum Job {
-    /// A schedule of the exhaustive search, or `None` for the first one.
+    /// A schedule of the exhaustive search. The task is `None` for the first schedule, which has no fixed prefix.
     Exhaustive(Option<Task>),
     /// The random schedule with this number.
     Sampled(Sampling, u64),
@@ -154,7 +157,9 @@ struct State {
     /// The number of threads that are running a schedule.
     busy_threads: usize,
     runs: u64,
+    /// The number of schedules that were aborted at the step limit.
     endless: u64,
+    /// The hashes of the distinct schedules that ran to completion.
     fingerprints: BTreeSet<u64>,
     first_failure: Option<(Vec<Step>, Box<dyn Any + Send>)>,
     is_finished: bool,

@@ -1,4 +1,4 @@
-//! The steps of a schedule, and which of them commute.
+//! Defines the steps of a schedule (one order of a run's events), and determines which steps commute.
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,7 +6,7 @@ use std::str::FromStr;
 /// One decision in a schedule. A step includes its immediate consequences, such as the reply to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Step {
-    /// This client thread invokes its next operation, and the request arrives.
+    /// The client thread with this index invokes its next operation, and the request arrives.
     Invoke(usize),
     /// A message arrives.
     Deliver(PacketId),
@@ -14,7 +14,7 @@ pub(super) enum Step {
     Copy(PacketId),
     /// A message is lost.
     Drop(PacketId),
-    /// Time passes on this clock until a node produces output.
+    /// Time passes on the clock of the node with this index, until a node produces output. A shared clock has index 0.
     Timeout(usize),
     /// This node is killed and restarted.
     Crash(usize),
@@ -34,7 +34,7 @@ pub(super) struct PacketId {
 pub(super) enum Location {
     /// At this node.
     Node(usize),
-    /// At the services, which share one source of randomness.
+    /// At the built-in services, such as `lin-kv`, which share one source of randomness.
     Services,
     /// At all nodes, when time passes on their shared clock.
     Everywhere,

@@ -1,4 +1,5 @@
-//! Tests that partial-order reduction preserves every outcome that clients can observe, and that schedules shrink.
+//! Tests that partial-order reduction preserves every outcome that clients can observe, and that failing schedules
+//! shrink. A schedule is one order of a run's events, and a scope bounds the faults that a schedule may contain.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -167,6 +168,7 @@ impl Node for SendsOnce {
 
 #[test]
 fn schedule_shrinks_the_same_way_for_either_assertion() {
+    // Client 1 adds its element, and n1's message arrives. Then client 0 adds its element, and n0's message is lost.
     let steps = step::from_text("b1,d1-0.0,b0,x0-1.0").unwrap();
     let assertions: [fn(&Run); 2] = [Run::assert_safe, Run::assert_valid];
     for assertion in assertions {

@@ -1,4 +1,8 @@
 //! The plan for a schedule, and the trace of its execution.
+//!
+//! A schedule is a sequence of steps, such as delivering a message or invoking an operation. A step is *enabled* if it
+//! can happen next. The *sleep set* of a state holds the steps that need not be taken there, because another schedule
+//! covers them.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +22,7 @@ pub(super) struct Strategy {
 /// How a schedule continues after its prefix.
 #[derive(Clone, Debug)]
 pub(super) enum Continuation {
-    /// Takes enabled steps, except those in the sleep set, which another schedule covers.
+    /// Takes enabled steps, except those in the sleep set.
     Search {
         /// The sleep set in the state before the last step of the prefix.
         sleep_set: Vec<Effect>,
@@ -40,7 +44,7 @@ pub(super) enum EndReason {
     NoOpTimeout,
     /// The schedule reached the maximum number of steps.
     TooLong,
-    /// This step is not enabled, although it was in an earlier run with the same prefix.
+    /// This step of the prefix is not enabled, although it was enabled at the same point of an earlier run.
     Diverged(Step),
 }
 
@@ -52,12 +56,11 @@ pub(super) struct Trace {
     /// The number of client threads.
     pub(super) threads: usize,
     pub(super) executed_steps: Vec<ExecutedStep>,
-    /// The content of each step, such as the body of a message.
+    /// A description of each step's input, such as the sender and the body of a message.
     pub(super) contents: Vec<String>,
     /// For each step, the client operations that it invoked or completed.
     pub(super) operations: Vec<Vec<Operation>>,
-    /// The sleep set of each state, starting with the state after the prefix. A sleep set holds the steps that another
-    /// schedule already covers.
+    /// The sleep set of each state, starting with the state after the prefix.
     pub(super) sleep_sets: Vec<Vec<Effect>>,
     /// The enabled steps in each state, indexed like `sleep_sets`.
     pub(super) enabled_steps: Vec<Vec<Step>>,
@@ -67,7 +70,7 @@ pub(super) struct Trace {
     pub(super) end: Option<EndReason>,
     /// A hash of the schedule. Two schedules have the same hash if no node or client can distinguish them.
     pub(super) fingerprint: u64,
-    /// A hash of the final state of each location.
+    /// A hash of the final state of each location, which is a node or the group of built-in services.
     pub(super) local_states: BTreeMap<Location, u64>,
 }
 

@@ -1,4 +1,5 @@
-//! The schedules that remain to be run, as a tree of states.
+//! The schedules that remain to be run, as a tree of states. A schedule is a sequence of steps, such as message
+//! deliveries.
 //!
 //! Schedules with a common prefix share the states of that prefix. A state is freed once no pending schedule passes
 //! through it, so the tree needs little memory regardless of the number of schedules.
@@ -22,7 +23,8 @@ pub(super) struct State {
 /// An outgoing step of a state.
 struct Branch {
     step: Step,
-    /// The effect of the step, or `None` until a schedule with this step has run.
+    /// The properties that determine which other steps this step commutes with, or `None` until a schedule with this
+    /// step has run.
     effect: Option<Effect>,
 }
 
@@ -130,7 +132,8 @@ pub(super) fn extend_tree(
             branch,
         }));
     };
-    // Earlier states already have their branches. Only a race can add another, which the next loop handles.
+    // Earlier states already have their branches. They gain another only from a race (two steps whose order can
+    // matter), and the next loop handles races.
     for depth in first_new_depth.saturating_sub(1)..states.len() {
         let enabled_steps = depth
             .checked_sub(first_new_depth)

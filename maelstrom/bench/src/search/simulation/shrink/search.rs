@@ -1,4 +1,8 @@
 //! Searches for a smaller failing run. This module decides which reductions are tried, and in which order.
+//!
+//! A *reduction* lists the parts of the run to keep, and a *trial* replays the run with one reduction. An *attack* is
+//! the sequence of moves (faults and requests) that the adversary nemesis made. An *excerpt* keeps little more than the
+//! *witnesses*, which are the operations that demonstrate the failure.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -27,8 +31,8 @@ const ATTACK_MISSES_MAX: u64 = 60;
 /// one run, and the default budget is 60 runs.
 const ATTACK_ONLY_TRIALS: u64 = 15;
 
-/// The maximum number of sampled attacks. The budget alone is not enough: it counts messages, but a short run spends
-/// most of its time starting processes.
+/// The maximum number of sampled attacks. The budget alone does not bound the search time: the budget counts messages,
+/// but a short run spends most of its time starting processes.
 const ATTACK_TRIALS_MAX: u64 = 300;
 
 /// The result of shrinking a run.
@@ -92,7 +96,7 @@ struct Search<'a> {
     /// The remaining budget, counted in messages and operations.
     remaining_budget: u64,
     trials: u64,
-    /// The witnesses (the operations that demonstrate the failure) from which excerpts were last tried.
+    /// The witnesses from which excerpts were last tried.
     tried_witnesses: Option<Witnesses>,
     best_reduction: Reduction,
     /// The summary of the smallest failing run so far.
@@ -137,8 +141,8 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the whole attack without the workload's own requests. Removing those requests changes the timing, so
-    /// several random variations are tried.
+    /// Tries the whole attack without the workload's own requests. Removing those requests changes the timing, so the
+    /// attack is tried several times, with different random numbers for the nodes.
     fn remove_workload_requests(&mut self) {
         let has_traffic = self.best_summary.decisions.operations > 0;
         let Some(attack) = self.best_summary.attack.clone().filter(|_| has_traffic) else {
@@ -282,7 +286,8 @@ impl Search<'_> {
         false
     }
 
-    /// Removes the pinned operations that the reduction skips anyway. This shortens the replay token.
+    /// Removes the pinned operations (the fixed operations from an excerpt) that the reduction skips anyway. This
+    /// shortens the replay token, which is the text form of the reduction.
     fn prune_pinned_operations(&mut self) {
         let mut candidate = self.best_reduction.clone();
         let mut indices = 0..;
@@ -314,7 +319,7 @@ impl Search<'_> {
 
     fn reduce_nodes(&mut self) {
         let min_nodes = match &self.best_summary {
-            // Scripts refer to nodes by index, so no node can be removed.
+            // A test's fault scripts refer to nodes by index, so no node can be removed.
             summary if summary.has_fault_scripts => usize::MAX,
             // After a kill, a correct node may need a peer to recover its state.
             summary if summary.has_kills => 2,
@@ -343,7 +348,8 @@ impl Search<'_> {
         }
     }
 
-    /// Reduces one list of decisions. The empty list is tried first.
+    /// Reduces one list of the run's parts, such as its faults or its operations. The empty list is tried first.
+    /// `select_count` returns the length of the full list.
     fn reduce_list(
         &mut self,
         select_list: fn(&mut Reduction) -> &mut Kept,
@@ -382,6 +388,7 @@ struct TrialSummary {
     witnesses: Witnesses,
     /// The adversary's moves, if the run failed and had an adversary.
     attack: Option<RecordedAttack>,
+    /// The numbers of operations, faults and message faults that a reduction can choose from.
     decisions: DecisionCounts,
     operations: usize,
     nodes: usize,

@@ -1,4 +1,7 @@
-//! Tracks the progress of a schedule: the effect of each step so far, and the steps that are enabled next.
+//! Tracks the progress of a schedule: the effect of each step so far, and the steps that are *enabled*, which means
+//! that they can happen next.
+//!
+//! A schedule is a sequence of steps, such as delivering a message or invoking an operation.
 
 use std::collections::BTreeMap;
 
@@ -14,6 +17,7 @@ use crate::simulation::script::{Script, is_completion};
 
 /// The state of a schedule while it runs.
 pub(super) struct StepTracker {
+    /// The operations that the clients execute.
     pub(super) script: Script,
     pub(super) in_flight: InFlight,
     /// The messages in flight, by their sequence number in the network.
@@ -27,6 +31,7 @@ pub(super) struct StepTracker {
     local_states: BTreeMap<Location, u64>,
     /// A hash of the operations that have completed.
     completions_hash: u64,
+    /// Whether a step has started and its effect has not been recorded yet.
     is_step_open: bool,
     pub(super) trace: Trace,
 }
@@ -34,6 +39,7 @@ pub(super) struct StepTracker {
 struct PendingMessage {
     packet: PacketId,
     message: Message,
+    /// The index of the step that sent the message, or `None` if it was sent before the first step.
     sending_step: Option<usize>,
 }
 
@@ -67,7 +73,8 @@ impl StepTracker {
         self.trace
     }
 
-    /// Records and returns the effect of the last step. Call this once all nodes are idle.
+    /// Records and returns the effect of the last step. Returns `None` if no step has started since the last call. Call
+    /// this method when all nodes are idle.
     pub(super) fn close_step(&mut self) -> Option<Effect> {
         let last_step = self.trace.executed_steps.len().checked_sub(1);
         for (number, message) in self.in_flight.list_from(self.next_message_number) {
@@ -139,8 +146,8 @@ impl StepTracker {
         }
     }
 
-    /// Records a step and its content before the step runs. If the step acts on a message, returns that message's
-    /// sequence number.
+    /// Records a step before it runs, with a description of its input, such as the operation or the message. If the
+    /// step acts on a message, returns that message's sequence number.
     pub(super) fn open_step(&mut self, step: Step, has_shared_clock: bool) -> Option<u64> {
         let nodes = self.trace.nodes;
         let location = step.location(nodes, has_shared_clock);
