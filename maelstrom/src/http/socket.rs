@@ -93,7 +93,8 @@ impl Socket {
         }
     }
 
-    /// Sets the deadline for reads. Fails if the deadline has passed.
+    /// Sets the deadline for reads. Fails if the deadline has passed, because `set_read_timeout` rejects a zero
+    /// timeout.
     fn set_read_deadline(&self, deadline: Instant) -> io::Result<()> {
         let time_left = deadline.saturating_duration_since(now());
         self.stream.set_read_timeout(Some(time_left))
@@ -151,7 +152,7 @@ impl hyper::rt::Write for &Socket {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "connections are real")]
+#[expect(clippy::disallowed_methods, reason = "socket timeouts use real time")]
 fn now() -> Instant {
     Instant::now()
 }

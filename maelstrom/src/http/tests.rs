@@ -39,13 +39,14 @@ impl Site for EchoSite {
     }
 }
 
-/// An event source that counts down. It yields an event for each even count, and returns `Pending` for each odd count.
+/// An event source that counts down. It yields an event for each even count, returns `Pending` for each odd count, and
+/// ends at zero.
 struct Countdown(u8);
 
 impl Events for Countdown {
     fn next(&mut self, waker: &Waker) -> Poll<Option<Bytes>> {
         let waker = waker.clone();
-        // Each wake-up comes from another thread, after the previous event was written.
+        // Wake the connection from another thread, so that it polls again after `Pending`.
         thread::spawn(move || waker.wake());
         self.0 -= 1;
         match self.0 {

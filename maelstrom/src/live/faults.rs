@@ -8,8 +8,8 @@ use serde_json::{Value as Json, json};
 /// The maximum number of faults that are shown. Older faults are omitted.
 const DISPLAYED_FAULTS_MAX: usize = 100;
 
-/// Returns the faults injected so far. Times are in microseconds since the start of the history. The field `to` is
-/// `null` while a fault is active.
+/// Returns the faults injected so far. Times are in microseconds since the start of the history. In the JSON, a fault's
+/// end time (`to`) is `null` while the fault is active.
 pub(super) fn to_json(faults: &Faults) -> Json {
     let mut intervals_by_index = faults.clone().intervals(Duration::MAX);
     intervals_by_index.sort_by_key(|fault| fault.index);

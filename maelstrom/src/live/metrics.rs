@@ -10,8 +10,8 @@ use crate::history::{Kind, quantile};
 /// The window over which the operation rate is computed.
 const RATE_WINDOW: Duration = Duration::from_secs(2);
 
-/// The window over which latencies and messages per operation are computed.
-const WINDOW: Duration = Duration::from_secs(10);
+/// The window for two metrics: the latency quantiles, and the number of messages per operation.
+const LATENCY_AND_MESSAGE_WINDOW: Duration = Duration::from_secs(10);
 
 /// The length of the intervals in which messages are counted.
 const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
@@ -26,7 +26,7 @@ pub(super) struct Metrics {
     recent_invocations: VecDeque<Duration>,
     /// The times of recent completions, with the latency if the operation succeeded.
     recent_completions: VecDeque<(Duration, Option<Duration>)>,
-    /// The start time of each recent interval, and the number of messages between servers in that interval.
+    /// The start time of each recent `MESSAGE_INTERVAL`, and the number of messages between servers in that interval.
     recent_messages: VecDeque<(Duration, u64)>,
 }
 
@@ -53,7 +53,7 @@ impl Metrics {
 
     /// Returns all metrics as of `now`, the elapsed time of the run.
     pub fn snapshot(&mut self, now: Duration) -> Json {
-        let window_start = now.saturating_sub(WINDOW);
+        let window_start = now.saturating_sub(LATENCY_AND_MESSAGE_WINDOW);
         drop_old_entries(&mut self.recent_invocations, |at| *at < window_start);
         drop_old_entries(&mut self.recent_completions, |(at, _)| *at < window_start);
         drop_old_entries(&mut self.recent_messages, |(at, _)| *at < window_start);

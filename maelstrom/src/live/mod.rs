@@ -41,10 +41,10 @@ use guard::Guard;
 use state::State;
 use stream::Stream;
 
-/// The interval between updates to the page.
+/// The interval between updates to the cluster's web page.
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The maximum time to wait for pages to receive the final update.
+/// The maximum time to wait for the open browser pages to receive the final update.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The server's view of a live cluster.
@@ -55,7 +55,8 @@ pub(crate) struct Live {
     commands: Sender<Given>,
     /// The handle that the run uses to append to the update queue.
     pub reporter: Reporter,
-    /// The run's directory, and a function that wakes the run. Set as soon as the run has a host.
+    /// The run's directory, and a function that wakes the run so that it reads new commands. The cell is empty until
+    /// the run starts.
     run: OnceLock<(PathBuf, WakeFn)>,
     state: Mutex<State>,
     stream: Arc<Stream>,

@@ -28,8 +28,8 @@ pub(super) fn render_page(live: &Live) -> String {
     let data = json!({
         "nodes": live.settings.nodes,
         "requests": workload.requests(),
-        // Whether the workload's request rate is set by the `load` option, as in the `jobs` workload. The option is a
-        // fraction of the cluster's capacity, and has named levels.
+        // Whether the workload has a `load` option, as `jobs` does. That option sets the request rate as a fraction of
+        // the cluster's capacity.
         "load": live.settings.options.iter().any(|(name, _)| name == "load"),
     });
     let content = html! {

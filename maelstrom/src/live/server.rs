@@ -1,16 +1,11 @@
 //! The HTTP API of a live cluster.
 //!
-//! | request | response |
-//! |---|---|
-//! | `GET /` | the page |
-//! | `POST /nodes/n3` with a message body | the body of the node's reply |
-//! | `POST /nodes` | the reply of the next running node |
-//! | `POST /commands` with a [`Command`] | whether the command was executed |
-//! | `GET /state` | the state of the cluster, as JSON |
-//! | `GET /events` | the state and all new events, ten times per second, as server-sent events |
-//! | `GET /nodes/n3/log` | the end of the node's standard error |
-//! | `GET /requests` | the request types of the workload's protocol |
-//! | `GET /schedule` | the commands so far, in the format of `eddy test --schedule` |
+//! | request | response | |---|---| | `GET /` | the page | | `POST /nodes/n3` with a message body | the body of the
+//! node's reply | | `POST /nodes` | the reply of the next running node | | `POST /commands` with a [`Command`] |
+//! whether the command was executed | | `GET /state` | the state of the cluster, as JSON | | `GET /events` | the state
+//! and all new events, ten times per second, as server-sent events | | `GET /nodes/n3/log` | the end of the node's
+//! standard error | | `GET /requests` | the request types of the workload's protocol | | `GET /schedule` | the commands
+//! so far, in the format of `eddy test --schedule` |
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -83,8 +78,8 @@ impl Live {
         self.submit(Command::Request { node, body })
     }
 
-    /// Sends a request to the next running node. If that node has just stopped and the request is rejected, tries the
-    /// next candidate.
+    /// Sends a request to the next running node in round-robin order. If that node has just stopped, the run rejects
+    /// the request (status 409), and the following node is tried.
     fn send_to_next_node(&self, body: Json) -> Response {
         let nodes = &self.settings.nodes;
         let candidates = self.state().candidates(now());
@@ -115,7 +110,7 @@ impl Live {
             return Response::problem(400, &reason);
         }
         let (response_sender, response_receiver) = channel();
-        // If the run no longer accepts commands, the sender is dropped, and `recv_timeout` below fails.
+        // If the run no longer accepts commands, `response_sender` is dropped, and `recv_timeout` below fails.
         let _ = self.commands.send(Given {
             command,
             answer_to: Some(response_sender),

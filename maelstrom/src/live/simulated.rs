@@ -1,5 +1,5 @@
-//! Interactive simulated clusters. The seed and the commands fully determine a run, so the server does not keep a
-//! cluster running. After each command, the page requests the whole run again.
+//! Interactive simulated clusters. The seed and the user's commands, such as faults and requests, fully determine a
+//! run, so the server does not keep a cluster running. After each command, the page requests the whole run again.
 
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -33,7 +33,8 @@ const INITIAL_SECONDS: u64 = 20;
 /// computes a run.
 const MAX_SECONDS: u64 = 3600;
 
-/// The maximum rate that a command may set, in operations per second, unless the test's own rate is higher.
+/// A command may set the request rate to at most this many operations per second, or to the test's own rate, whichever
+/// is higher.
 const MAX_RATE: f64 = 1000.0;
 
 /// The initial data that is embedded in the page.
@@ -45,7 +46,8 @@ pub(crate) struct PageData {
     pub question: Json,
     /// The request types of the workload's protocol.
     pub requests: Vec<RequestSpec>,
-    /// The programs that the user can choose from, as objects with `name` and `summary`.
+    /// The lesson steps (successive versions of a solution) that the user can choose from, as objects with `name` and
+    /// `summary`.
     pub steps: Json,
 }
 
@@ -137,6 +139,7 @@ pub(crate) struct RunRequest {
     pub commands: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
+    /// The length of the run, or `None` for `INITIAL_SECONDS`.
     pub seconds: Option<u64>,
 }
 
@@ -200,12 +203,12 @@ pub(crate) struct RunParameters {
     pub commands: Schedule,
     /// The seed, or `None` to use the test's seed.
     pub seed: Option<u64>,
-    /// The length of the main phase, in seconds.
+    /// The test's time limit in seconds, which is how long clients send requests.
     pub seconds: u64,
 }
 
-/// Serves an interactive cluster on any deterministic host, starting with the run that `first_request` describes.
-/// `simulate` computes each run that the page requests. Returns the last run after Ctrl-C.
+/// Serves an interactive cluster, starting with the run that `first_request` describes. `simulate` computes each run
+/// that the page requests, and must be deterministic. Returns the last run after Ctrl-C.
 ///
 /// # Errors
 ///

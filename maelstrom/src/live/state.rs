@@ -31,12 +31,13 @@ const MESSAGES_MAX: u64 = 150;
 pub(super) struct State {
     settings: Settings,
     workload: AnyWorkload,
-    /// The start time of the history, in microseconds. Times in the message log are relative to the start of the
-    /// network, so they must be shifted by this offset.
+    /// The time from the start of the network to the start of the history, in microseconds, or `None` until the history
+    /// starts. Times in the message log count from the start of the network, so this offset is subtracted from them.
     history_start_us: Option<i64>,
     /// The last elapsed time that the run reported, and the real time of that report.
     clock: (Duration, Instant),
-    /// The time of the latest event. The clock may have been paused right after that event.
+    /// The time of the latest message or operation. It is a lower bound on the elapsed time, which matters if the user
+    /// paused the cluster's clock before the run reported its time again.
     latest_event_time: Duration,
     /// The speed of the cluster's clock relative to real time.
     pace: f64,
@@ -105,6 +106,7 @@ impl State {
             stride: 1,
             ..Changes::default()
         };
+        // Estimate the number of messages from the size of the log, at 300 bytes per message.
         while lines.len() as u64 / 300 / changes.stride > MESSAGES_MAX {
             changes.stride *= 2;
         }

@@ -17,11 +17,11 @@ use crate::workload::Settings;
 /// A summary of a node's state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct NodeSummary {
-    /// How much of the node's shape is filled in on the page, from 0 to 1. For most workloads, this is the fraction of
-    /// the data that the node has.
+    /// The page draws each node as a shape that fills up like a gauge. This is the fill level, from 0 to 1. For most
+    /// workloads, this is the fraction of the data that the node has.
     #[serde(rename = "has")]
     pub fill_fraction: f64,
-    /// The fraction of the data that is overdue at the node.
+    /// The fraction of the data that the node should have received by now, but still lacks.
     #[serde(rename = "lacks")]
     pub missing_fraction: f64,
     /// A label of one or two words.
@@ -64,7 +64,7 @@ impl Row {
 
 /// Infers the state of the nodes from client operations.
 pub(super) trait Tracker: Send {
-    /// Records the invocation of an operation on a node.
+    /// Records the invocation of an operation on a node. `_f` is the operation's function, such as `read`.
     fn record_invocation(&mut self, _node: &str, _f: &str) {}
 
     /// Records the completion of an operation on a node.

@@ -24,7 +24,8 @@ pub(super) struct Updates {
     pub states: Vec<NodeState>,
     /// Warnings and progress messages.
     pub notes: Vec<String>,
-    /// The elapsed time of the run, and the real time at which it was reported.
+    /// The elapsed time of the run, and the real time of that report. `None` if the run has not reported its time since
+    /// the queue was drained.
     pub clock: Option<(Duration, Instant)>,
 }
 
@@ -52,7 +53,10 @@ impl Reporter {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "people watch in real time")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a live cluster runs in real time"
+)]
 pub(super) fn now() -> Instant {
     Instant::now()
 }

@@ -40,7 +40,8 @@ pub(super) fn check_periodically(
                 let start_time: Instant = now();
                 let mut results = check(&history, &**workload, settings, None);
                 let history_end = history.end();
-                // Treat the run as interrupted, because values that are missing now may still be in flight.
+                // Mark the results as those of an interrupted run, so that missing values do not count as lost. They
+                // may still be in flight.
                 results.interrupt(history_end);
                 publish(summary(&results, history_end));
                 next_check_at = now() + CHECK_INTERVAL.max(start_time.elapsed() * PAUSE_FACTOR);

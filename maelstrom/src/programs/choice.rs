@@ -1,4 +1,8 @@
 //! Matches programs to challenges.
+//!
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A *node* is a file that is
+//! known to be a node program. An *unconfirmed* file may be a node program, but Eddy does not run it until the user
+//! confirms that.
 
 use std::cmp::Reverse;
 
@@ -35,7 +39,7 @@ pub(super) enum MatchQuality {
     Challenge,
     /// The executable's path names a later part. A solution to a later part usually solves the earlier parts too.
     LaterPart(char),
-    /// The executable was probed, and answered the challenge's requests.
+    /// Eddy probed the executable by sending it the challenge's requests, and the executable answered them.
     PassedProbe,
 }
 
@@ -106,9 +110,10 @@ impl Programs {
         distinct_nodes
     }
 
-    /// Returns the node for the closest earlier part of the challenge. That node competes with a node whose path names
-    /// no part. For example, if only `kafka` and `kafka-5b` exist, then `kafka` probably solves 5a, so either program
-    /// may be the solution to 5c. Returns `None` if there is a separate node for part `a`.
+    /// Returns the node for the closest earlier part of the challenge, as an alternative to a node whose path names no
+    /// part. For example, if only `kafka` and `kafka-5b` exist, then `kafka` may have been written for 5a, so either
+    /// program may be the solution to 5c. Returns `None` if a path names part `a`. If `kafka-5a` also exists, for
+    /// example, then `kafka` is assumed to be the final solution.
     fn earlier_part_node(&self, challenge: Challenge) -> Option<&Candidate> {
         let earlier_parts = || {
             self.candidates_of_kind(Kind::Node)
@@ -129,8 +134,8 @@ impl Programs {
     }
 
     /// Returns the unconfirmed files that may be the program for a challenge, most likely first. If the challenge
-    /// already has a node, a file is included only if it matches at least as well as that node and contains protocol
-    /// strings.
+    /// already has a node, a file is included only if it matches at least as well as that node and its contents mention
+    /// the challenge's requests.
     pub(super) fn possible_nodes(&self, suite: &Suite) -> Vec<&Candidate> {
         let challenge = Challenge::for_suite(suite);
         let match_quality = |candidate: &Candidate| self.match_quality(candidate, challenge);

@@ -1,4 +1,4 @@
-//! Decides whether a file is clearly a node, without running it.
+//! Decides whether a file is clearly a Maelstrom node program (a *node*), without running it.
 //!
 //! Running the wrong file can destroy data, whereas a prompt costs the user only a few seconds. Any doubtful file is
 //! therefore classified as [`Kind::Unconfirmed`].
@@ -37,8 +37,8 @@ const LIBRARY_MARKERS: [&str; 3] = [
 /// The environment variable that the Glomers runtime and Eddy's starter templates read.
 const STATE_VARIABLE: &str = "EDDY_STATE";
 
-/// Strings from the Maelstrom protocol. Every node contains at least one, even if a separate module builds the node's
-/// message envelopes.
+/// Strings from the Maelstrom protocol. The list includes reply types, so that a node's file matches even if
+/// `in_reply_to` appears only in a module that it imports.
 #[rustfmt::skip]
 const PROTOCOL_STRINGS: [&str; 8] = [
     "in_reply_to", "init_ok", "echo_ok", "generate_ok", "broadcast_ok", "add_ok", "send_ok", "txn_ok",
@@ -81,8 +81,8 @@ enum Format {
     Script,
 }
 
-/// Returns the candidate for a file, or `None` if the file is not a program or cannot be read. The program's purpose is
-/// inferred from the relative path `naming_path`.
+/// Returns the candidate for a file, or `None` if the file is not a program or cannot be read. The challenge that the
+/// program solves is inferred from `naming_path`, a relative path that may differ from the file's actual location.
 pub(super) fn inspect(file: &Path, display_path: String, naming_path: &Path) -> Option<Candidate> {
     let name = Name::from_path(naming_path);
     let format = detect_format(file, &name)?;
@@ -161,6 +161,8 @@ impl Contents {
         }
     }
 
+    /// Returns the numbers of the challenges whose entry in `REQUEST_WORDS` occurs in the file. The list is empty if
+    /// the file has no protocol strings.
     fn mentioned_challenges(&self) -> Vec<u8> {
         if !self.contains_any(&PROTOCOL_STRINGS) {
             return Vec::new();
@@ -192,7 +194,8 @@ impl Contents {
                 line.split([' ', '\t', '='])
                     .any(|word| word == "test" || HARNESS_OPTIONS.contains(&word))
             }),
-            // Many nodes have a comment with the command that tests them, so harness options alone prove nothing.
+            // Many nodes have a comment with the command that tests them. A script with harness options is therefore a
+            // tool only if it has no protocol strings.
             Format::Script => {
                 self.contains_any(&HARNESS_OPTIONS) && !self.contains_any(&PROTOCOL_STRINGS)
             }

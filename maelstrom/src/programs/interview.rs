@@ -1,4 +1,8 @@
 //! Prompts the user to resolve ambiguous program choices, and saves the answers in `scorecard.toml`.
+//!
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it. A *node* is a file that is
+//! known to be a node program. An *unconfirmed* file may be a node program, but Eddy does not run it until the user
+//! confirms that.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -149,8 +153,8 @@ impl Programs {
     }
 
     /// Prompts the user for each selected challenge that has several matching nodes, and returns the contents of
-    /// `scorecard.toml`. The contents include every choice that Eddy would not make automatically, even for challenges
-    /// that were not selected.
+    /// `scorecard.toml`. The contents have an entry for each answer. They also have an entry for each challenge,
+    /// selected or not, whose only match is in `confirmed_paths`, the files that the user has just confirmed.
     fn choose_programs(
         &mut self,
         selected_suites: &[Suite],

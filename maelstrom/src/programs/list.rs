@@ -1,4 +1,6 @@
 //! Reads and formats `scorecard.toml`, in which a user specifies the command for each challenge.
+//!
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,11 @@
 //! Finds a user's program for each challenge.
 //!
-//! An entry in `scorecard.toml` has the highest priority. Next come nodes whose paths name the challenge, and then
-//! nodes that answer the challenge's requests. Eddy never runs a file without the user's consent unless the file is
-//! [clearly a node](inspect). If several programs match equally well, Eddy does not choose among them.
+//! An entry in `scorecard.toml` has the highest priority. Next come nodes (node programs) whose paths name the
+//! challenge. Last come nodes that pass a probe, in which Eddy starts the node and sends it the challenge's requests.
+//! Eddy never runs a file without the user's consent unless the file is [clearly a node](inspect). If several programs
+//! match equally well, Eddy does not choose among them.
+//!
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it.
 
 mod choice;
 mod inspect;
@@ -71,20 +74,21 @@ pub(crate) struct Programs {
     /// The entries of `scorecard.toml`, by key.
     configured_programs: BTreeMap<String, Program>,
     candidates: Vec<Candidate>,
-    /// For each probed node, the challenges that it implements, or the reason why it cannot run.
+    /// For each probed node, the numbers of the challenges that it implements, or the reason why it cannot run.
     probe_results: BTreeMap<PathBuf, Result<Vec<u8>>>,
-    /// How long a probed node may take to answer `init`.
+    /// How long a probed node may take to answer `init`, or `None` for the default.
     init_timeout: Option<Duration>,
 }
 
 impl Programs {
-    /// Searches a directory for programs, and reads the configuration from `config_path`. That path defaults to the
-    /// directory's `scorecard.toml`, if the file exists. `init_timeout` is the time that a probed node has to answer
-    /// `init`.
+    /// Searches a directory for programs, and reads the configuration from `config_path`. If `config_path` is `None`,
+    /// reads the directory's `scorecard.toml` if there is one. `init_timeout` is the time that a probed node has to
+    /// answer `init`.
     ///
     /// # Errors
     ///
-    /// Returns an error if the directory does not exist, or if the file is invalid or names a program that cannot run.
+    /// Returns an error if the directory does not exist, or if the configuration is invalid or names a program that
+    /// cannot run.
     pub fn open(
         directory: &Path,
         config_path: Option<&Path>,
@@ -190,8 +194,8 @@ impl Programs {
         }
     }
 
-    /// Returns an error if a challenge would have a node, except that a file such as `maelstrom-echo` is not
-    /// executable.
+    /// Returns an error if a challenge has no node only because its file, such as `maelstrom-echo`, lacks execute
+    /// permission.
     fn check_permissions(&self, suites: &[Suite]) -> Result<()> {
         let non_executable_file = self
             .unconfigured_suites(suites)

@@ -1,4 +1,7 @@
 //! Infers which challenge a program solves, given a path such as `bin/broadcast-d`, `3a_broadcast.clj` or `ch5b/main`.
+//!
+//! Fly.io's challenges are numbered 1 to 6. Challenges 3, 5 and 6 have several parts, which are identified by letters,
+//! as in 3a.
 
 use std::path::Path;
 
@@ -64,7 +67,7 @@ pub(super) enum Purpose {
     Unknown,
 }
 
-/// How strongly a path suggests that its file is a node.
+/// How strongly a path suggests that its file is a node program that solves a challenge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Confidence {
     /// The name contains words unrelated to any challenge: `03-cleanup.sh`, `kafka-admin`, `3a-broadcast/deploy`.
@@ -166,7 +169,8 @@ impl Name {
     }
 
     fn part(&self, number: u8) -> Option<char> {
-        // Ignore directories above the challenge's directory. There, `c` means the C language, not part `c`.
+        // Ignore directories above the challenge's directory. In `c/broadcast/main`, for example, `c` means the C
+        // language, not part `c`.
         let outermost_index = self
             .components
             .iter()
@@ -237,6 +241,7 @@ impl Words {
         })
     }
 
+    /// Returns whether these words justify [`Confidence::Certain`].
     fn is_certain(&self) -> bool {
         let (has_workload, has_prefix) = (
             self.workload().is_some(),
@@ -253,6 +258,7 @@ impl Words {
         self.workload().is_some() || self.challenge_number().is_some()
     }
 
+    /// Returns the number of the challenge whose workload the words name, such as 5 for `kafka`.
     fn workload(&self) -> Option<u8> {
         self.0.iter().find_map(|word| challenge_for_word(word))
     }
@@ -288,7 +294,7 @@ impl Words {
     fn part(&self, number: u8) -> Option<char> {
         let words = &self.0;
         let letter = words.iter().enumerate().find_map(|(index, word)| {
-            // In `c3-broadcast`, the letter abbreviates "challenge".
+            // A letter before the number is not a part. In `c3-broadcast`, `c` abbreviates "challenge".
             let is_prefix = words
                 .get(index + 1)
                 .is_some_and(|next| next.parse() == Ok(number));
@@ -298,6 +304,7 @@ impl Words {
             let &(_, _, part) = TITLE_WORDS.iter().find(|(title_number, title, _)| {
                 *title_number == number && words.iter().any(|word| word.starts_with(title))
             })?;
+            // Parts 3d and 3e are titled "Efficient Broadcast, Part I" and "Part II".
             let is_second_part = words.last().is_some_and(|last| last == "2" || last == "ii");
             Some(if part == 'd' && is_second_part {
                 'e'

@@ -1,4 +1,7 @@
-//! Explains why executables were not used, and how to resolve ambiguous choices.
+//! Formats the notes that `eddy scorecard` prints after it has chosen a program for each challenge. The notes explain
+//! why executables were not used, and how to resolve ambiguous choices.
+//!
+//! Each of Fly.io's challenges, such as 3b, is represented by the `Suite` that tests it.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -115,8 +118,9 @@ impl Programs {
         }
         let options = [best_matches, possible_nodes].concat();
         let (best_option, alternatives) = options.split_first()?;
-        // Users may save these lines without reading them. The entry is therefore commented out if only the file's name
-        // suggests a node, or if other files are equally likely.
+        // Users may save these lines without reading them. An entry for a file that is not clearly a node is therefore
+        // commented out in two cases: the file's contents mention no challenge, or an alternative's contents also
+        // mention one.
         let has_alternative = alternatives
             .iter()
             .any(|other| !other.mentioned_challenges.is_empty());

@@ -35,8 +35,8 @@ pub(super) fn implemented_challenges(
     let (init_timeout, start_time) = (init_timeout.unwrap_or(INIT_TIMEOUT), Instant::now());
     Node::start(program, init_timeout)?;
     let probes = probes();
-    // Extend the timeouts, because the concurrent probes slow each other down. This matters for a JVM on a busy
-    // machine.
+    // The probes run concurrently and slow each other down, so extend the timeouts by the startup time that was just
+    // measured, once per probe. This matters for a JVM on a busy machine.
     let slack = start_time.elapsed() * probes.len() as u32;
     let run_probe = |probe| {
         let node = Node::start(program, init_timeout.saturating_add(slack))?;

@@ -36,8 +36,8 @@ pub(super) struct Candidate {
     pub name: Name,
     pub purpose: Purpose,
     pub kind: Kind,
-    /// The challenges whose requests the file mentions. Empty if the file contains no protocol strings. This heuristic
-    /// is only reliable enough for suggestions.
+    /// The challenges whose requests the file mentions. Empty if the file contains no strings from Maelstrom's
+    /// protocol, such as `init_ok`. This heuristic is only reliable enough for suggestions.
     pub mentioned_challenges: Vec<u8>,
     /// Whether the file is in Go's `bin` directory and may have been built from another repository.
     pub is_external: bool,
@@ -110,8 +110,9 @@ pub(super) fn go_bin() -> Option<PathBuf> {
     Some(go_path.join("bin"))
 }
 
-/// Returns the programs in `go_bin` whose source is in this repository. Other nodes in `go_bin` are returned as
-/// unconfirmed.
+/// Returns the candidates in `go_bin`. A program whose source is in the user's repository is classified like any other
+/// file. Any other program is included only if it looks like a node, and is marked as unconfirmed, so that Eddy asks
+/// the user before running it. `sources` is the result of `go_sources`.
 fn installed_candidates(go_bin: &Path, sources: &BTreeMap<PathBuf, Vec<&Path>>) -> Vec<Candidate> {
     let candidate = |file: PathBuf| {
         let path = go_bin.join(&file);

@@ -1,3 +1,5 @@
+//! Tests how Eddy finds a user's program for each challenge.
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
@@ -5,8 +7,8 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// The contents of a binary that implements the protocol without a library. The file header does not specify a
-/// platform, so the file is accepted on every platform.
+/// The contents of a binary that implements the protocol without a library. It starts with `MZ`, one of the magic
+/// numbers by which Eddy recognizes a binary.
 const PLAIN_BINARY: &str = "MZ in_reply_to echo broadcast offsets";
 
 /// The contents of a binary that was built with Maelstrom's Go library.
@@ -226,6 +228,7 @@ fn confirmed_file_is_probed_and_remembered() {
         ("kafka.sh*", MARKER_SCRIPT),
         ("3e*", PLAIN_BINARY),
     ]);
+    // The first two answers are invalid. The third confirms `worker`.
     let (selection, terminal_output) = select_interactively(&directory, "y\n3\n2\n");
     assert!(
         terminal_output.contains("  1  kafka.sh\n  2  worker\n"),

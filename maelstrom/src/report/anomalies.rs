@@ -1,7 +1,7 @@
 //! A catalog of the anomalies that checkers report. Each entry has a definition, a typical cause and an example.
 //!
-//! The catalog is parsed from `docs/anomalies.md`. It provides the page `anomalies.html` and the definitions that
-//! follow the explanation of a failed run. The function [`text`] formats the catalog for a terminal.
+//! The catalog is parsed from `docs/anomalies.md`. It provides the page `anomalies.html`, and the definitions that are
+//! shown below the explanation of a failed run. The function [`text`] formats the catalog for a terminal.
 
 use std::sync::LazyLock;
 
@@ -104,7 +104,8 @@ pub(super) fn find_by_name(workload: &str, name: &str) -> Option<(String, &'stat
     })
 }
 
-/// Renders the page that lists all anomalies. The page is stored with the other pages of a run.
+/// Renders the page that lists all anomalies. The page is stored with the other pages of a run. `has_messages` is
+/// whether the navigation links to the run's `messages.html`.
 pub(super) fn render_page(has_messages: bool) -> String {
     let content = html! {
         h1 { "Anomalies" }

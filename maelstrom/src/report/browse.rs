@@ -1,4 +1,5 @@
-//! Serves the store as a website, which shows a list of runs and the files of each run.
+//! Serves the store (the directory in which Eddy saves runs) as a website, which shows a list of runs and the files of
+//! each run.
 //!
 //! The site never serves a file outside the store, regardless of the request path or of symbolic links.
 
@@ -133,7 +134,8 @@ impl Site for Browser {
         let Some(full_path) = self.resolve_path(relative_path) else {
             return Response::refusal(404, "There is no such page.");
         };
-        // A run's page links to the list of runs as `../../`, so serve the list at the root of either store.
+        // A run's page links to the list of runs as `../../`, so serve the list both at the store's root and in the
+        // subdirectory that holds Maelstrom's runs.
         if full_path == self.root || full_path == self.root.join(MAELSTROM_STORE) {
             return page_response("Runs", list::STYLE, &html! {}, &list::render(&runs()));
         }
@@ -174,7 +176,7 @@ fn serve_file(full_path: &Path) -> Result<Response> {
         _ => TEXT,
     };
     let stored_bytes = fs::read(full_path).with_context(|| format!("{}", full_path.display()))?;
-    // If a page from an earlier version of Eddy cannot be regenerated, serve the stored page.
+    // A page that an earlier version of Eddy wrote is regenerated if possible. Otherwise, the stored file is served.
     let regenerated = earlier::regenerate_page(full_path, &stored_bytes).and_then(Result::ok);
     let body = regenerated.map_or(stored_bytes, String::into_bytes);
     Ok(Response::of(content_type, body))

@@ -18,7 +18,7 @@ const ROW_HEIGHT: f64 = 24.0;
 /// The approximate width of one character in a label, in pixels.
 const CHARACTER_WIDTH: f64 = 6.4;
 
-/// Draws a chart of a run that lasted until `end`. Returns `None` if there is nothing to draw.
+/// Draws a chart of a run that lasted until `end`, as SVG. Returns `None` if there is nothing to draw.
 pub(super) fn draw(chart: &Chart, end: Duration, faults: &[FaultInterval]) -> Option<String> {
     match chart {
         Chart::Lines {
@@ -61,7 +61,8 @@ fn draw_line_chart(
         let plot_series = Series {
             name: line.name.clone(),
             color: COLORS[index % COLORS.len()],
-            // When the palette runs out and colors repeat, the lines become dashed.
+            // `draw_curve` draws a dashed line for a nonzero shape index, which distinguishes lines once the colors
+            // repeat.
             shape_index: index / COLORS.len(),
             points,
             ..Series::default()
@@ -77,7 +78,8 @@ fn draw_line_chart(
     Some(plot.finish())
 }
 
-/// Returns the words common to all mark labels. The legend uses them to describe the marks.
+/// Returns the words that occur in the label of every mark (an event that is marked on the time axis). The legend uses
+/// these words to describe the marks.
 fn common_words(marks: &[chart::Mark]) -> String {
     let is_common = |word: &&str| {
         let mut labels = marks.iter().map(|mark| &mark.label);
@@ -180,7 +182,7 @@ mod tests {
             1,
             "in the legend: {text}"
         );
-        // The line reaches the right edge.
+        // The line reaches the right edge of the plot area, at x = 812.
         assert!(text.contains("L812 "), "{text}");
     }
 

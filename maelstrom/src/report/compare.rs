@@ -32,7 +32,8 @@ const MAX_VALUE_CHARS: usize = 72;
 /// The minimum width of a cell in characters, regardless of the number of runs.
 const MIN_CELL_CHARS: usize = 22;
 
-/// A note that explains why operations can be slow even though client links have no latency.
+/// A note that explains why network latency slows down client operations, even though it applies only to messages
+/// between nodes.
 const QUEUEING_NOTE: &str = "Requests wait behind earlier messages to the same node, as in Maelstrom. So messages \
     between nodes, which have a latency, delay operations, even reads.";
 
@@ -95,8 +96,8 @@ impl ComparedRun {
         self.stored.record.as_ref()
     }
 
-    /// Returns the run's assessment for each challenge whose official test has the same options as the run. If there is
-    /// no such challenge, returns "not solved" if a warning proves a bug, and `None` otherwise.
+    /// Returns the run's assessment, such as "solved", for each challenge whose official test has the same options as
+    /// the run. If there is no such challenge, returns "not solved" if a warning proves a bug, and `None` otherwise.
     fn assessment(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
         let challenge_assessments = self
@@ -201,8 +202,8 @@ impl Comparison {
         format!("{}\n{}", aligned(&run_lines), aligned(&lines))
     }
 
-    /// Returns the comparison as a JSON object that maps each section to its rows. `a`, `b` and `change` refer to the
-    /// first two runs.
+    /// Returns the comparison as a JSON object that maps each section to its rows. In each row, the keys `a` and `b`
+    /// hold the values of the first two runs, and `change` compares those two values.
     pub fn to_json(&self) -> Json {
         let row = |row: &ComparedRow| {
             json!({
@@ -468,8 +469,8 @@ fn format_number(value: f64) -> String {
     rounded(value, 3)
 }
 
-/// Returns the first line of a cell, truncated to `chars_max` characters. A path is truncated at the front, because its
-/// end is more specific.
+/// Returns the first line of a cell, truncated to `chars_max` characters. A line without spaces is assumed to be a
+/// path, and is truncated at the front, because the end of a path is more specific.
 fn truncate_cell(text: &str, chars_max: usize) -> String {
     let line = text.lines().next().unwrap_or_default();
     let length = line.chars().count();

@@ -1,13 +1,14 @@
-//! Collects a run's counterexamples. Each describes an anomaly and lists the operations that prove it.
+//! Collects a run's contradictions. A contradiction is a counterexample: it describes an anomaly and lists the
+//! operations that prove it.
 
 use serde_json::Value as Json;
 
 use crate::check::{Finding, Results};
 
-/// The maximum number of counterexamples that a page shows.
+/// The maximum number of contradictions that a page shows.
 const MAX_CONTRADICTIONS: usize = 50;
 
-/// Returns the counterexamples that the workload's checker found.
+/// Returns the contradictions that the workload's checker found.
 pub(super) fn from_results(results: &Results) -> Vec<Finding> {
     let candidates = results.contradictions().into_iter();
     take_with_operations(
@@ -15,7 +16,7 @@ pub(super) fn from_results(results: &Results) -> Vec<Finding> {
     )
 }
 
-/// Returns the counterexamples of a stored run, given the contents of its `results.json`.
+/// Returns the contradictions of a stored run, given the contents of its `results.json`.
 pub(super) fn from_json(results: &Json) -> Vec<Finding> {
     let findings = results["explanation"]["findings"].as_array();
     take_with_operations(findings.into_iter().flatten().map(|finding| {

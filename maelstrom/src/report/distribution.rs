@@ -72,8 +72,8 @@ fn cumulative_distribution(sorted_samples: &[f64]) -> Vec<(f64, f64)> {
         .collect()
 }
 
-/// Counts the samples in [`BIN_COUNT`] bins of equal width. The counts are scaled so that the tallest bar is half the
-/// height of the plot.
+/// Counts the samples in [`BIN_COUNT`] bins of equal width on the axis, and returns the left edge and the height of
+/// each bar. The counts are scaled so that the tallest bar is half the height of the plot.
 fn histogram(sorted_samples: &[f64], scale: Scale) -> Vec<(f64, f64)> {
     let mut counts = [0usize; BIN_COUNT];
     for &sample in sorted_samples {

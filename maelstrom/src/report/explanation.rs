@@ -18,7 +18,7 @@ pub(super) const MODULES: [Module; 3] = files! {
     "assets/story": "story.js" "walk.js" "export.js";
 };
 
-/// Renders an explanation's claim and cause as the page heading.
+/// Renders the page heading, which states what went wrong (the explanation's claim) and the cause, if known.
 pub(super) fn render_heading(explanation: &Explanation) -> Markup {
     html! {
         h1.claim {
@@ -55,7 +55,7 @@ pub(super) fn render_figure(explanation: &Explanation, links: &Links<'_>) -> Mar
     }
 }
 
-/// Renders the diagram of an additional explanation, without controls.
+/// Renders an explanation's diagram without controls. This is used for anomalies other than the page's main anomaly.
 pub(super) fn render_static_diagram(explanation: &Explanation) -> Markup {
     html! { div.story { (render_layouts(explanation)) } }
 }

@@ -25,7 +25,8 @@ const STYLE: &str = "#tip { position: fixed; z-index: 3; margin: 0; padding: .2r
 .meaning { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: 0 2.5rem; }
 .meaning h2 { font-size: 1rem; margin: .4rem 0 0; } .meaning p { margin: .1rem 0 .6rem; }";
 
-/// The maximum number of diagrams in addition to the main explanation.
+/// The maximum number of diagrams in addition to that of the main explanation, which describes the run's first anomaly
+/// at the top of the page.
 const MAX_EXTRA_DIAGRAMS: usize = 5;
 
 /// The files that may be in a run's directory, with their descriptions.
@@ -51,7 +52,8 @@ const FILES: [(&str, &str); 16] = [
     ("elle", "the anomalies of transactions, explained"),
 ];
 
-/// Renders a run's index page. `files` lists the files in the run's directory.
+/// Renders a run's index page. `standard_plots` holds the latency and throughput plots as SVG, and `files` lists the
+/// files in the run's directory.
 pub(super) fn render_page(
     inputs: &PageInputs<'_>,
     standard_plots: &[String],
@@ -117,7 +119,8 @@ fn render_failure_reason(
     links: &Links<'_>,
 ) -> Markup {
     let failure = summary.failure.map(|failure| format!("{failure:#}"));
-    // The top of the page already states and defines the explained anomaly, so omit it here.
+    // The top of the page already states and defines the anomaly of the main explanation, so this section omits that
+    // anomaly.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
     let explained_anomaly = results
         .and_then(Results::explained)

@@ -1,7 +1,8 @@
 //! Draws `messages.svg`, a Lamport diagram of the first messages in a run.
 //!
-//! The file exists because Maelstrom's tutorials refer to it. Each endpoint has a vertical line, and each event (a send
-//! or a receive) has a row. The diagram therefore shows the order of events, but not the time between them.
+//! The file exists because Maelstrom's tutorials refer to it. Each endpoint (a client, node or service) has a vertical
+//! line, and each event (a send or a receive) has a row. The diagram therefore shows the order of events, but not the
+//! time between them.
 
 use std::collections::BTreeSet;
 
@@ -14,12 +15,12 @@ use super::{MessageRow, MessageTable};
 use crate::net::Fate;
 
 /// The maximum number of messages to draw. Browsers open a diagram of this size quickly. To see all messages, users can
-/// open the player (`messages.html`).
+/// open the player (`messages.html`), the page that replays the run.
 const MESSAGES_MAX: usize = 1000;
 
 const ROW_HEIGHT: f64 = 20.0;
 
-/// The endpoint names are repeated after this many rows, so that they are always visible.
+/// The endpoint names are repeated after this many rows, so that they stay in view while the user scrolls.
 const ROWS_PER_BLOCK: usize = 30;
 
 /// The distance from the top edge to the first row of names.
@@ -107,7 +108,8 @@ impl Layout {
         let mut endpoints = table.order();
         endpoints.retain(|endpoint| used_endpoints.contains(endpoint));
         endpoints.sort_by_key(|&endpoint| !is_client(table, endpoint));
-        // Break ties by send order, so that a reply is sent after its request is received.
+        // Sort the events by time, and then by event number: `2 * position` for a send, and one more for the matching
+        // receive. At equal times, a request is thus received before its reply is sent.
         let mut events = BTreeSet::new();
         for (position, message) in messages.iter().enumerate() {
             events.insert((message.sent_us, 2 * position));
@@ -119,6 +121,7 @@ impl Layout {
         }
         let mut message_rows = vec![[0; 2]; messages.len()];
         for (row, (_, event)) in events.iter().enumerate() {
+            // A send sets both rows of its message. A receive then overwrites the second.
             message_rows[event / 2][event % 2..].fill(row);
         }
         Layout {
@@ -238,7 +241,8 @@ mod tests {
         };
         assert_eq!(attributes("g", "class"), ["client", "lost", "error"]);
         assert_eq!(attributes("a", "href"), ["messages.html"]);
-        // The arrows end in rows 1 and 4. The lost message ends in a cross instead of an arrowhead.
+        // The arrows end in rows 1 and 4, at y = 124 and y = 184. The lost message ends in a cross instead of an
+        // arrowhead.
         let arrowheads = attributes("path", "d");
         assert!(
             arrowheads.len() == 2

@@ -19,13 +19,14 @@ const QUANTILES: [(f64, &str); 4] = [
 /// The length of Maelstrom's window for latency quantiles. Eddy uses the same length for long runs.
 const MAX_WINDOW_SECONDS: f64 = 30.0;
 
-/// The lower and upper bounds on a plot's target number of windows. Within these bounds, the target is the number of
-/// windows that the run's operations can fill.
+/// The bounds on the number of windows that a plot aims for. That target is the run's operation count divided by
+/// `MIN_OPERATIONS_PER_WINDOW`, clamped to this range.
 const TARGET_WINDOWS_RANGE: (f64, f64) = (5.0, 20.0);
-/// The maximum number of windows.
+/// The hard limit on the number of windows. A long run exceeds its target, because its windows stay at Maelstrom's
+/// length. They grow longer only to keep within this limit.
 const MAX_WINDOWS: f64 = 2000.0;
 
-/// The minimum number of operations for a window to count as filled.
+/// The number of operations that a window should contain on average.
 const MIN_OPERATIONS_PER_WINDOW: f64 = 10.0;
 
 /// The outcomes and their colors, in drawing order. Rarer outcomes are drawn last, so that they appear on top. Failures
@@ -36,7 +37,7 @@ const OUTCOMES: [(Kind, &str); 3] = [
     (Kind::Fail, "#8B949E"),
 ];
 
-/// The timings of completed operations, grouped by function.
+/// The start times and latencies of completed operations, grouped by function (such as `read`).
 pub(super) struct Timings<'a> {
     by_function: BTreeMap<&'a str, Vec<Timing>>,
     /// The time of the last entry in the history.

@@ -1,5 +1,5 @@
-//! Converts the operations, nodes and times that an explanation mentions into links to the timeline and the message
-//! player.
+//! Adds links to the text that explains a failed run. Each operation, node and time in the text links to the run's
+//! timeline (`timeline.html`) or to its message player (`messages.html`).
 
 use std::collections::BTreeMap;
 
@@ -15,6 +15,7 @@ const MARGIN_SECONDS: f64 = 0.05;
 /// The link targets of a run: its operations, nodes and pages.
 pub(super) struct Links<'a> {
     history: &'a History,
+    /// The run's messages, or `None` if they were not recorded.
     table: Option<&'a MessageTable>,
     /// For each process, the node that received its requests, if known.
     pub node_by_process: BTreeMap<u64, &'a str>,

@@ -14,8 +14,8 @@ use crate::workload::Workload;
 /// `maelstrom-`.
 const CONFLICTING_FILE_NAMES: [&str; 2] = ["timeline.html", "messages.svg"];
 
-/// Rechecks the history of a Maelstrom run, and writes the report into the run's directory. Returns the
-/// results of that check, unless the run aborted, and a warning for each page that could not be written.
+/// Rechecks the history of a Maelstrom run, and writes the report into the run's directory. Returns the results of that
+/// check (`None` if the run aborted), and a warning for each page that could not be written.
 ///
 /// # Errors
 ///

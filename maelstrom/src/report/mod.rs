@@ -1,7 +1,8 @@
 //! Writes the reports of a run.
 //!
-//! Each run has a [`RunDirectory`] in the store. Besides the history, the messages and the results, the directory
-//! contains the following pages and images. Each file is rendered by one function.
+//! Each run has a [`RunDirectory`] in the store, the directory in which Eddy saves runs. Besides the history, the
+//! messages and the results, the directory contains the following pages and images. Each file is rendered by one
+//! function.
 //!
 //! | file | contents |
 //! |---|---|
@@ -102,8 +103,8 @@ pub fn write(
     warnings
 }
 
-/// Like [`write`], but for a run that has already been passed to [`explain`]. `pending_files` names the files that are
-/// being written concurrently, so that the pages can link to them.
+/// Writes the pages and plots of a run. This is the second half of [`write`], so call [`explain`] first.
+/// `pending_files` names the files that are being written concurrently, so that the pages can link to them.
 pub fn draw(
     directory: &Path,
     summary: &RunSummary<'_>,
@@ -112,7 +113,8 @@ pub fn draw(
     pending_files: &[&str],
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    // For a Maelstrom run, Maelstrom has already written the results and the per-key files.
+    // Only Maelstrom writes the `NET_JOURNAL` directory. For its runs, it has also written the results and the per-key
+    // files, so Eddy skips those.
     let is_maelstrom_run = directory.join(NET_JOURNAL).is_dir();
     let links = Links::new(summary.history, messages);
     let all_contradictions = results
@@ -143,7 +145,8 @@ pub fn draw(
         fs::write(&path, text).with_context(|| format!("{}", path.display()))
     };
     let (history, faults, links) = (summary.history, &inputs.faults, &inputs.links);
-    // For a large run, the timeline, the plots and the player each take seconds to render.
+    // For a large run, the timeline, the plots and the player (`messages.html`) each take seconds to render, so split
+    // the work between two threads.
     let (timeline_result, player_result, plots) = thread::scope(|scope| {
         let (workload, anomalies) = (summary.workload, &inputs.anomalies);
         let operations_thread = scope.spawn(|| {
@@ -197,7 +200,8 @@ pub fn draw(
         files.sort_unstable();
         files.dedup();
         if results.is_some() && !is_maelstrom_run {
-            // These two files are written last, because they record whether the other reports were written.
+            // List these two files although they do not exist yet. They are written last, because they record whether
+            // the other reports were written.
             files.extend(["results.edn", "results.json"].map(str::to_owned));
         }
         let page = index::render_page(&inputs, &plots, results.as_deref(), &files);
@@ -233,7 +237,7 @@ pub fn explain(
         let log = RunDirectory::open(directory).node_log();
         results.quote_log(history, &log.unwrap_or_default());
         // Trace how values traveled between nodes only if the explanation names a cause. If it names none, then either
-        // Eddy could not trace the values, or a replay refuted the suspected cause.
+        // Eddy could not trace the values, or replaying the run showed that the suspected cause was wrong.
         let has_cause = results
             .explained()
             .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
@@ -294,11 +298,11 @@ fn anomalous_operations(results: &Results) -> Vec<usize> {
     let mut seen = BTreeSet::new();
     let cited_operations = cited_operations.chain(findings.flat_map(|finding| finding.operations));
     let cited_operations = cited_operations.filter(|&index| seen.insert(index));
-    cited_operations.take(MAX_ANOMALIES).collect()
+    cited_operations.take(MAX_ANOMALOUS_OPERATIONS).collect()
 }
 
 /// The maximum number of operations that pages mark as anomalous.
-const MAX_ANOMALIES: usize = 1000;
+const MAX_ANOMALOUS_OPERATIONS: usize = 1000;
 
 /// If `write_result` is an error, adds a warning and returns the error message.
 fn warn_on_write_error(warnings: &mut Vec<String>, write_result: Result<()>) -> Option<String> {

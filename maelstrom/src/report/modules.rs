@@ -23,7 +23,8 @@ const SHARED_MODULES: [Module; 20] = files! {
 /// The style sheet of the cluster diagram.
 pub(crate) const CLUSTER_STYLE: &str = include_str!("assets/cluster/cluster.css");
 
-/// A tag that appears in every page that uses modules. Pages from earlier versions of Eddy lack it.
+/// A tag that appears in every page that uses modules. Pages from earlier versions of Eddy lack it, so its absence
+/// identifies an outdated page.
 pub(super) const IMPORT_MAP_TAG: &str = "<script type=\"importmap\">";
 
 /// Renders the script elements that load `entry_module` and all of its imports. Call this at most once per page, and

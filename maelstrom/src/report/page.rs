@@ -35,7 +35,8 @@ const RUN_PAGES: [(&str, &str); 4] = [
     ("anomalies.html", "anomalies"),
 ];
 
-/// Renders the navigation links between the pages of a run. The player is linked only if `has_messages` is set.
+/// Renders the navigation links between the pages of a run. The player (`messages.html`), which replays the run's
+/// messages, is linked only if `has_messages` is set.
 pub(super) fn nav(current: &str, has_messages: bool) -> Markup {
     let exists = |(file, _): &(&str, &str)| has_messages || *file != "messages.html";
     html! {

@@ -18,6 +18,7 @@ const STYLE: &str = include_str!("assets/plot.css");
 
 const WIDTH: f64 = 1000.0;
 const HEIGHT: f64 = 440.0;
+/// The left edge of the plot area, in pixels. `RIGHT`, `TOP` and `BOTTOM` are the other edges.
 const LEFT: f64 = 72.0;
 const RIGHT: f64 = 812.0;
 const TOP: f64 = 46.0;
@@ -27,7 +28,7 @@ const BOTTOM: f64 = 388.0;
 /// cell.
 const GRID_CELL_SIZE: f64 = 2.0;
 
-/// The path data of an event marker, relative to the top edge.
+/// The SVG path data of the small arrow that marks an event, relative to the top edge of the plot area.
 const EVENT_MARKER: &str = "v13m-3.5-4l3.5 4l3.5-4";
 
 const LEGEND_X: f64 = RIGHT + 22.0;
@@ -56,7 +57,8 @@ pub(super) struct Series {
     pub name: String,
     /// The CSS color.
     pub color: &'static str,
-    /// The index of the point shape. Shapes repeat after the sixth.
+    /// The index of the point shape. Shapes repeat after the sixth. For a curve, which has no point markers, 0 selects
+    /// a solid line and any other value a dashed line.
     pub shape_index: usize,
     /// The points, in the units of the axes.
     pub points: Vec<(f64, f64)>,
@@ -180,7 +182,8 @@ impl Plot {
         area.with("fill", series.color).with("d", path).empty();
     }
 
-    /// Draws a box plot in the given row of the space reserved above the axes.
+    /// Draws a box plot in the given row of the top margin that `with_axes` reserved. `quantiles` holds the minimum,
+    /// the three quartiles and the maximum.
     pub fn draw_box_plot(&mut self, color: &str, row: usize, quantiles: [f64; 5]) {
         let y = TOP + 12.0 + 20.0 * row as f64;
         let [min, lower_quartile, median, upper_quartile, max] =
@@ -248,7 +251,7 @@ impl Plot {
             let (x, y) = self.to_pixels(point);
             match previous {
                 None => append_command(&mut path, 'M', (x, y)),
-                // Skip points that fall on the same pixel.
+                // Skip a point that is within a tenth of a pixel of the previous point.
                 Some(previous) if (previous.0 - x).abs() < 0.1 && (previous.1 - y).abs() < 0.1 => {
                     continue;
                 }

@@ -7,7 +7,8 @@ use eddy_bench::trace::{FaultInterval, Timing};
 use super::latency::{Timings, window_seconds};
 use super::plot::{Plot, Scale, Series};
 
-/// The length of Maelstrom's window for throughput. Eddy uses the same length for long runs.
+/// The length of the time windows over which Maelstrom averages throughput. Eddy uses the same length for long runs,
+/// and shorter windows for short runs.
 const MAX_WINDOW_SECONDS: f64 = 10.0;
 
 /// Draws the completions per second in each window.

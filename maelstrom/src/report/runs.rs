@@ -1,4 +1,4 @@
-//! Finds the runs in a store.
+//! Finds the runs in a store, the directory in which Eddy saves runs as `WORKLOAD/TIME`.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,7 @@ use walkdir::{DirEntry, WalkDir};
 use super::RunDirectory;
 
 /// Returns the directories of all Eddy and Maelstrom runs in a store, newest first. Returns an empty list if `store` is
-/// itself a run, even though the directories of a run's per-key results look like runs.
+/// itself a run. Otherwise, that run's per-key result directories would be mistaken for runs.
 pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     if is_run(store) {
         return Vec::new();
@@ -24,7 +24,7 @@ pub fn find_runs(store: &Path) -> Vec<PathBuf> {
     // A directory's name is the run's start time.
     runs.sort_by(|a, b| b.file_name().cmp(&a.file_name()));
     // If a store was copied, the `latest` symlink may have become a duplicate of some run. Its name would then sort as
-    // the newest run.
+    // the newest run, so drop such copies. Keep them only if the store has no other runs.
     if !runs.iter().all(|run| is_copied_link(run)) {
         runs.retain(|run| !is_copied_link(run));
     }

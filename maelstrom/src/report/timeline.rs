@@ -15,7 +15,8 @@ use crate::history::History;
 
 const STYLE: &str = include_str!("assets/timeline/timeline.css");
 
-/// The timeline's modules, plus the player's modules for unpacking data and formatting numbers.
+/// The timeline's JavaScript modules. The last two, which format numbers and unpack data, are shared with the message
+/// player (`messages.html`).
 const MODULES: [Module; 4] = files! {
     "assets/timeline": "rows.js" "timeline.js";
     "assets/player": "units.js" "unpack.js";

@@ -1,5 +1,8 @@
 //! Decides whether a set of runs shows that a program solves a challenge. Solving a challenge requires more than a
 //! valid verdict.
+//!
+//! A suite is a named test of one program, with targets for its metrics. A target is either a limit, which Fly.io sets,
+//! or a goal, which the suite's author sets. Only limits affect the assessment.
 
 use std::slice;
 
@@ -10,7 +13,8 @@ use super::targets::missed_targets;
 use super::{Load, Metric, Outcome, RunResult};
 use crate::suite::Suite;
 
-/// A swarm (a search over many randomized runs) is inconclusive unless at least one in this many runs has a verdict.
+/// A swarm (a search over many randomized runs) is inconclusive if fewer than 1 in `RUNS_PER_VERDICT_MAX` of its runs
+/// have a verdict.
 const RUNS_PER_VERDICT_MAX: usize = 4;
 
 /// The conclusion that a set of runs supports about a program.
@@ -90,9 +94,10 @@ impl Assessment {
     }
 }
 
-/// Returns whether the program is one of this repository's solutions, and misses only latency limits, and only in runs
-/// on an overloaded machine. Simulated tests already show that these solutions are fast enough. There is no such
-/// evidence for other programs, so overload does not excuse them.
+/// Returns whether machine overload excuses the missed limits. That requires three things: the program is one of this
+/// repository's solutions, it misses only latency limits, and it misses them only in runs on an overloaded machine.
+/// Simulated tests already show that this repository's solutions are fast enough. There is no such evidence for other
+/// programs, so overload does not excuse them.
 pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool {
     let mut non_latency_limits = suite.limits.clone();
     non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));

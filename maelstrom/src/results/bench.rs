@@ -1,4 +1,4 @@
-//! The test harnesses that can run a suite.
+//! The test harnesses that can run a test. The command line calls a harness a *bench*, as in `--bench`.
 
 use clap::ValueEnum;
 

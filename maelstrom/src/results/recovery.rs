@@ -24,12 +24,13 @@ impl RunResult {
         !self.anomalies.is_empty() && self.anomalies.iter().all(is_missing_value)
     }
 
-    /// Returns the outcome of a checked run according to the recovery check, or `None` if that check neither determines
-    /// nor explains the outcome.
+    /// Returns the outcome of a run that has a verdict, based on the recovery check. Returns `None` if the recovery
+    /// check found nothing that changes or explains the verdict.
     pub(super) fn recovery_outcome(&self) -> Option<Outcome> {
         if self.is_only_late() {
-            // In a swarm (a search over many randomized runs), late values are not a failure. No challenge sets a
-            // deadline for the cluster sizes and latencies that a swarm chooses.
+            // `may_lack_verdict` is set for the runs of a swarm (a search over many randomized runs). In a swarm, late
+            // values are not a failure. No challenge sets a deadline for the cluster sizes and latencies that a swarm
+            // chooses.
             if self.may_lack_verdict {
                 return Some(Outcome::Passed);
             }
@@ -53,7 +54,8 @@ impl RunResult {
                 let cause = cause.trim_end_matches('.');
                 format!("Invalid: {cause}. {status_label}: {evidence}")
             }
-            // A swarm injects so many faults that a lack of successful requests is not a bug by itself.
+            // A swarm injects so many faults that a lack of successful requests is not a bug by itself. The reason
+            // therefore starts with the recovery status, which does prove a bug.
             Some(cause) if self.may_lack_verdict && !self.has_anomaly() => {
                 format!(
                     "{status_label}: {evidence}. Verdict {}: {cause}",

@@ -2,6 +2,9 @@
 //! programs may not be installed.
 //!
 //! `make reference` generates `reference.json`, and a test checks that the file matches the programs' actual results.
+//!
+//! Each challenge has a lesson, which builds up a solution in *steps*. Every step is a program. The final solution
+//! comes in two versions: a short *one-file* solution, and a more robust *hardened* solution.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,7 +27,7 @@ pub struct Reference {
     pub name: String,
     /// The command-line arguments that select the step. The final solution takes no `--strategy` argument.
     pub args: Vec<String>,
-    /// One run for each seed that the scorecard and the ranking use.
+    /// One run for each seed that `eddy scorecard` and the ranking (a comparison of several programs on one test) use.
     pub runs: Vec<ReferenceRun>,
 }
 

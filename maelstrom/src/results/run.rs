@@ -1,4 +1,6 @@
 //! The result of one run, excluding its history and its messages.
+//!
+//! A *swarm* is a search for bugs over many short runs, each with a random cluster and random faults.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -31,23 +33,24 @@ pub struct RunResult {
     pub explanation: Option<String>,
     /// A heading and the last log lines of the nodes involved in a failure. Empty unless the run is stored.
     pub log_lines: Vec<String>,
-    /// The names of the known anomalies in an invalid run.
+    /// The names of the anomalies that the checkers found in an invalid run.
     pub anomalies: BTreeSet<String>,
     /// The warnings, which are independent of the verdict.
     pub warnings: Vec<Warning>,
     /// The warnings that make a valid run fail under `--deny-warnings`, one per line.
     pub denied_warnings: Option<String>,
-    /// Whether the faults were so frequent that even correct nodes may answer too few requests for a verdict.
+    /// Whether the run is part of a swarm. A swarm's faults are so frequent that even correct nodes may answer too few
+    /// requests for a verdict.
     pub may_lack_verdict: bool,
     /// Whether the verdict is unknown only because Maelstrom's checker crashes on the history, although Eddy's checker
     /// accepts the history.
     pub is_valid_in_eddy: bool,
     /// The number of operations that clients invoked, or 0 if unknown.
     pub operations: usize,
-    /// The virtual duration of an in-memory run.
+    /// The virtual (simulated) duration of a run that was simulated in memory.
     pub virtual_time: Duration,
-    /// The result of the recovery check. It is not available for Maelstrom runs, or for runs that were read from the
-    /// store.
+    /// The result of the recovery check, which tests whether the cluster returns to full service after its faults end.
+    /// The result is not available for Maelstrom runs, or for runs that were read from the store.
     pub recovery: Option<Recovery>,
     /// The command that replays the run.
     pub replay: Option<String>,
@@ -69,16 +72,16 @@ pub enum Ending {
     NotSimulated,
     /// The harness could not complete the run, for example because the store is not writable.
     HarnessError,
-    /// The run was part of a real-time swarm and did not pass, but the machine stalled during the run. The run is
-    /// therefore discarded.
+    /// The run is discarded, because it did not pass and the machine stalled while it ran. This applies only to the
+    /// real-time runs of a swarm.
     Overloaded,
 }
 
 /// The conclusion that one run supports about a program. Every variant except `Passed` contains a one-line reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// No warning proves a bug, and the verdict is valid. A run in a swarm (a search over many randomized runs) also
-    /// passes if its only problem is that values arrived late.
+    /// No warning proves a bug, and the verdict is valid. A run in a swarm also passes if its only problem is that
+    /// values arrived late.
     Passed,
     /// The verdict is not valid, a node crashed, or a warning proves a bug.
     Bug(String),
@@ -121,7 +124,7 @@ impl RunResult {
         matches!(self.ending, Ending::Overloaded)
     }
 
-    /// Returns Maelstrom's verdict, if the run has one.
+    /// Returns the checkers' verdict, if the run has one.
     pub fn verdict(&self) -> Option<Verdict> {
         self.metrics().map(|metrics| metrics.verdict)
     }
@@ -131,8 +134,8 @@ impl RunResult {
         self.verdict().map_or("aborted", Verdict::name)
     }
 
-    /// Returns whether the run fails `eddy test -w`. As on Maelstrom, warnings do not count, unless `--deny-warnings`
-    /// is given.
+    /// Returns whether the run fails the Maelstrom-compatible command `eddy test -w WORKLOAD`. As on Maelstrom, a run
+    /// fails if its verdict is not valid. Warnings fail it only under `--deny-warnings`.
     pub fn has_failed(&self) -> bool {
         self.verdict() != Some(Verdict::Valid) || self.denied_warnings.is_some()
     }

@@ -13,7 +13,8 @@ use crate::edn::Value;
 use crate::history::History;
 use crate::workload::{Settings, Workloads};
 
-/// A stored run. Anything that cannot be read is omitted.
+/// A run that was read from the store, the directory in which Eddy saves runs. A field whose data cannot be read is
+/// `None` or empty.
 #[derive(Clone, Debug, Default)]
 pub struct StoredRun {
     /// The parameters of the run.
@@ -109,8 +110,8 @@ impl StoredRun {
     }
 }
 
-/// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported under its older name, because
-/// scripts depend on that name.
+/// Returns a status as it appears in CSV and JSON files. The status `aborted` is exported under its older name, `broke
+/// off`, because scripts depend on that name.
 pub fn exported_status(status: &str) -> &str {
     if status == "aborted" {
         "broke off"
@@ -126,8 +127,8 @@ fn read_explanation(directory: &RunDirectory, results: &Value) -> Option<String>
         .or_else(|| failed_checkers(results))
 }
 
-/// Returns the warnings of a run. Maelstrom does not store warnings about the history, so for a Maelstrom run they are
-/// computed here.
+/// Returns the warnings of a run. Eddy stores its warnings with a run, but Maelstrom does not check for them, so for a
+/// Maelstrom run they are computed here from the history.
 fn read_warnings(
     directory: &RunDirectory,
     workload: &str,

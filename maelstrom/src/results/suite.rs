@@ -1,4 +1,8 @@
 //! The results of running one suite on one test harness.
+//!
+//! A suite is a named test of one program, with targets for its metrics. A target is either a limit, which Fly.io sets,
+//! or a goal, which the suite's author sets. A missed goal fails the suite only if the suite's goals are *enforced*.
+//! Goals are *waived* (ignored) if they were set for another program.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -36,7 +40,7 @@ pub struct SuiteResult {
     pub settings: Option<Settings>,
     /// The runs that finished, in the order of their seeds.
     pub runs: Vec<RunResult>,
-    /// The real time that the runs of all suites took together.
+    /// The real time that the whole command took to run its suites, including suites other than this one.
     pub wall_time: Duration,
 }
 
@@ -208,7 +212,7 @@ impl SuiteResult {
         })
     }
 
-    /// Returns the caveats about the result, except for the machine's load.
+    /// Returns the caveats (notes that qualify the result), except for the caveat about the machine's load.
     pub fn caveats(&self) -> impl Iterator<Item = String> {
         let caveats = [
             self.change_caveat(),
@@ -218,7 +222,8 @@ impl SuiteResult {
         caveats.into_iter().flatten()
     }
 
-    /// Returns all caveats about the result, in one line.
+    /// Joins all caveats, including the caveat about the machine's load, into one line. Returns `None` if there are
+    /// none.
     pub fn caveat(&self) -> Option<String> {
         self.caveats()
             .chain(SuiteResult::load_caveat([self]))

@@ -1,4 +1,7 @@
 //! Compares the metrics of runs with their targets, and formats metrics and targets for display.
+//!
+//! A target is a bound on a metric. It is either a limit, which Fly.io sets, or a goal, which the author of a test
+//! suite sets.
 
 use std::collections::BTreeMap;
 
@@ -47,7 +50,8 @@ pub(super) fn worst_value(runs: &[RunResult], metric: &Metric) -> Option<f64> {
 /// Returns a message for each target that any run misses. `target_label` describes the targets in those messages, such
 /// as `our goal`.
 ///
-/// A missing metric counts as a miss, unless the run reports that there was nothing to measure.
+/// If a run lacks a metric, the target counts as missed. The exception is a metric that the run lists as `unmeasured`,
+/// because there was nothing to measure.
 pub(super) fn missed_targets(
     runs: &[RunResult],
     targets: &BTreeMap<Metric, f64>,

@@ -20,7 +20,8 @@ use crate::table::{Table, aligned, wrapped};
 /// The maximum number of warning kinds to show.
 const WARNINGS_MAX: usize = 3;
 
-/// The terminal report on the user's attempt at a challenge, with one job and one result for each of its parts.
+/// The terminal report on the user's attempt at a challenge, with one job (a test and its seeds) and one result for
+/// each part of the challenge, such as 3a and 3b.
 pub struct Screen<'a> {
     pub challenge: &'a Challenge,
     /// The options that the user passed.
@@ -84,6 +85,7 @@ impl Screen<'_> {
     fn format_details(&self, index: usize, line: &Line) -> String {
         let (result, spec) = (&self.results[index], &self.jobs[index].spec);
         let assessment = result.assessment();
+        // The details describe one run: the run that best shows the failure, or else the first run.
         let featured_run = result.runs.get(result.witness().unwrap_or(0));
         let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
         remarks.extend(featured_run.and_then(crash_details));
@@ -99,7 +101,8 @@ impl Screen<'_> {
                     .map(str::to_owned),
             );
         }
-        // The rate and the load are irrelevant if the program is incorrect.
+        // Caveats about the request rate and the machine's load are irrelevant if the program is incorrect. In that
+        // case, note only whether the user's options changed the test.
         let caveat = if result.is_correct() {
             result.caveat()
         } else {
@@ -153,7 +156,8 @@ impl Screen<'_> {
         );
         let steps = match result.assessment() {
             Assessment::Solved => {
-                // Suggest the same harness, because a program that ran in real time may not work in simulation.
+                // Suggest a swarm (a search over many randomized runs) on the harness that was just used, because a
+                // program that ran in real time may not work in simulation.
                 let (flags, duration) = match result.bench {
                     Bench::Simulated => ("--swarm", "a minute"),
                     _ => ("--swarm --bench eddy", "three minutes"),
@@ -246,8 +250,8 @@ fn program_options(config: &TestConfig) -> String {
     program.to_shell()
 }
 
-/// Returns whether the nodes refuse or ignore requests, or send malformed messages. Shrinking the run would not help to
-/// explain such a failure.
+/// Returns whether the nodes refuse or ignore requests, or send malformed messages. Shrinking the run to a minimal
+/// failing case would not help to explain such a failure.
 fn breaks_protocol(run: &RunResult) -> bool {
     let mut kinds = run.warnings.iter().map(|warning| warning.kind);
     run.anomalies.contains("stats")
@@ -262,8 +266,8 @@ fn next_challenge(suite: &Suite) -> Option<Suite> {
         .nth(1)
 }
 
-/// Returns the rest of an aborted run's explanation, after the first problem statement. The harness has already
-/// truncated any node output in the explanation.
+/// Returns an aborted run's explanation without its first line and that line's indented continuation, which the
+/// assessment already quotes. The harness has already truncated any node output in the explanation.
 pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     let report = run
         .explanation
@@ -289,7 +293,8 @@ fn format_warnings(result: &SuiteResult) -> Vec<String> {
 pub(super) fn unreported_warnings(result: &SuiteResult) -> impl Iterator<Item = &Warning> {
     let assessment = result.assessment();
     result.first_warnings().into_iter().filter(move |warning| {
-        // A checker reports the same error with a different prefix, so compare only the end of the first line.
+        // The reason may quote the warning's error with a different prefix, so compare only the end of the warning's
+        // first line.
         let line = warning.first.lines().next().unwrap_or_default();
         let suffix = line.rsplit_once(": ").map_or(line, |(_, suffix)| suffix);
         !assessment

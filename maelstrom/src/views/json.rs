@@ -1,4 +1,6 @@
-//! Writes the JSON output of `eddy suite`. The scorecard uses the same format for its runs.
+//! Writes the JSON output of `eddy suite`. `eddy scorecard` uses the same format for its runs.
+//!
+//! A suite is a named test of one program, with targets for its metrics.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,7 +12,7 @@ use serde_json::{Value as Json, json};
 
 use crate::results::{Metric, RunResult, SuiteResult};
 
-/// Writes the results of suites to `path`, or by default to a new file in the store. Returns the path.
+/// Writes the results of suites to `path`, or by default to a new file in `store/suites`. Returns the path.
 ///
 /// # Errors
 ///

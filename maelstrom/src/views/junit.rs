@@ -78,7 +78,8 @@ impl Case {
     }
 }
 
-/// Returns a test case for each seed of a test that has no performance targets. Adds an error if runs are missing.
+/// Returns a test case for each seed of a test that has no performance targets. If `is_incomplete` is set, adds one
+/// test case with an error, which represents the runs that did not finish.
 pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
     let case = |run: &RunResult| {
         Case::of_run(

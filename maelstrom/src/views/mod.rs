@@ -19,8 +19,8 @@ use crate::results::SuiteResult;
 use crate::spec::TestSpec;
 use crate::table::Table;
 
-/// Adds notes to the table: the reason why the suite is not solved, any caveats, and the command that replays the
-/// failed run.
+/// Adds notes to the table: the reason why the program did not solve the test, any caveats about the result, and the
+/// command that replays the failed run.
 fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
         table.note(reason);

@@ -1,4 +1,7 @@
 //! Formats a comparison of several programs on one official test, as a table, a chart or JSON.
+//!
+//! A ranking compares the user's programs with the *steps* of our lesson for the challenge. Each step is a program, and
+//! the last steps are our two solutions: a short *one-file* solution and a more robust *hardened* solution.
 
 use std::path::{Path, PathBuf};
 
@@ -83,7 +86,8 @@ impl Entry {
 }
 
 impl Ranking {
-    /// Creates the ranking of the user's programs and the steps of our lesson. `results` is in that order.
+    /// Creates the ranking of the user's programs and the steps of our lesson. `results` has an entry for each of
+    /// `programs`, followed by an entry for each of `steps`.
     pub fn new(
         suites: Vec<Suite>,
         conditions: String,

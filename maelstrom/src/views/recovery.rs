@@ -1,4 +1,8 @@
 //! Summarizes how a cluster recovered from faults across several runs: counts by status, the worst times, and notes.
+//!
+//! Eddy's recovery check tests whether a cluster returns to full service after its faults end. It also measures the
+//! *failover* time, which is how long the majority takes to accept writes after a minority of the nodes goes down or is
+//! cut off.
 
 use std::time::Duration;
 
@@ -29,7 +33,7 @@ impl Recoveries<'_> {
     }
 
     /// Describes the number of runs with each status, and the worst recovery and failover times. Returns `None` if the
-    /// cluster never recovered.
+    /// cluster did not recover in any run.
     pub fn summary(&self) -> Option<String> {
         let (time, seed) = self.worst_time()?;
         let counts = [

@@ -1,4 +1,7 @@
 //! Renders the scorecard as text, Markdown or JSON.
+//!
+//! The scorecard shows which of Fly.io's challenges the user's programs solve. It compares their metrics with Fly.io's
+//! limits and with this project's reference solutions.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +23,7 @@ pub struct Card {
 
 /// A challenge on the scorecard.
 pub(super) struct Line {
-    /// The built-in suite, with the arguments of our solution.
+    /// The challenge's built-in test. Its node arguments are those of our solution, not those of the user's program.
     pub suite: Suite,
     /// The user's attempt, or `None` if the user has no program for the challenge.
     pub attempt: Option<Attempt>,
@@ -232,7 +235,7 @@ impl Card {
             cells.push(program.clone());
             table.push(cells);
             add_assessment_notes(&mut table, result);
-            // A malformed message is often the cause of the anomaly.
+            // Show the first protocol violation, because a malformed message is often the cause of a failure.
             if let Some(warning) =
                 unreported_warnings(result).find(|warning| warning.kind.is_violation())
             {

@@ -165,7 +165,7 @@ impl Report<'_> {
         table.to_text().trim_end().to_owned()
     }
 
-    /// Returns a line for each kind of warning. If the warning proves a bug, the line is followed by an example and a
+    /// Returns a line for each kind of warning. If that kind proves a bug, the line is followed by an example and a
     /// replay command.
     fn warning_lines(&self) -> String {
         let mut lines = Vec::new();
@@ -184,6 +184,8 @@ impl Report<'_> {
         lines.join("\n")
     }
 
+    /// Describes the runs that behaved differently when they were replayed with the same seed. Returns an empty string
+    /// if there are none.
     fn replay_difference_lines(&self) -> String {
         let diverged_runs: Vec<&RunResult> = self
             .result

@@ -1,4 +1,8 @@
 //! Formats the output of `eddy suite`: one line per suite, which shows each metric next to its targets.
+//!
+//! A suite is a named test of one program, with targets for its metrics. A target is either a limit, which Fly.io sets,
+//! or a goal, which the suite's author sets. A suite is *met* if the program solves it and reaches all enforced goals.
+//! The other goals are either only shown, or waived because they were set for another program.
 
 mod rows;
 
@@ -84,7 +88,7 @@ pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String
 }
 
 /// Returns the metrics to show: those that have targets, and the first `main_count` entries of `Metric::MAIN`. The
-/// success rate is included only if it has a limit or is below 1.
+/// success rate is an exception: it is included if and only if it has a limit or is below 1.
 fn displayed_metrics(group: &[&SuiteResult], main_count: usize) -> Vec<Metric> {
     let mut metrics: BTreeSet<&Metric> = group
         .iter()

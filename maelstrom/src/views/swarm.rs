@@ -31,12 +31,15 @@ pub struct SwarmScreen<'a> {
     pub result: &'a SuiteResult,
 }
 
-/// The coverage of one strategy's runs. The pairs are ranges, and the field names are the keys in the JSON output.
+/// The configurations that the runs of one strategy covered. A strategy is a way of searching for bugs, such as random
+/// faults or high load. Each `[usize; 2]` holds a minimum and a maximum. The field names are the keys in the JSON
+/// output.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct Coverage {
     strategy: &'static str,
     runs: usize,
+    /// The number of runs with `--preempt`.
     preempted: usize,
     nodes: [usize; 2],
     clients_per_node: [usize; 2],

@@ -58,8 +58,8 @@ impl Report<'_> {
         self.traffic.values.as_ref()?.slowest.as_ref()
     }
 
-    /// Returns the challenges whose latency limit is exceeded only because the slowest value waits too long at nodes
-    /// before it is forwarded.
+    /// Returns the challenges whose latency limit is exceeded only because nodes wait too long before they forward the
+    /// slowest value, which is the value that took longest to spread through the cluster.
     fn challenges_missed_due_to_waiting(&self) -> Vec<&str> {
         let is_missed = |suite: &&Suite| {
             self.slowest_path()
@@ -73,8 +73,8 @@ impl Report<'_> {
     }
 
     fn advice(&self) -> Option<Advice> {
-        // Give no advice if waiting is the only problem. The advice points to lesson steps that reduce messages or
-        // hops, which would not help here.
+        // Give no advice if waiting is the only problem. The advice points to sections of the challenge's lesson that
+        // reduce messages or hops, which would not help here.
         let missed_count = self.challenges_missed_due_to_waiting().len();
         if self.problem.is_some() || (missed_count > 0 && missed_count == self.challenges.len()) {
             return None;
@@ -133,8 +133,8 @@ fn latency_limit_ms(suite: &Suite) -> Option<f64> {
     suite.limits.get(&Metric::Max).copied()
 }
 
-/// Returns whether a path has at most two hops, and exceeds a suite's latency limit only because the value waits at
-/// nodes.
+/// Returns whether a value's path through the cluster has at most two hops, and exceeds a suite's latency limit only
+/// because the value waits at nodes.
 fn waits_too_long(path: &ValuePath, suite: &Suite) -> bool {
     let network_ms = path.network_ms();
     path.hops.len() <= 2

@@ -56,7 +56,8 @@ impl JobTracker {
         drop_old_entries(&mut self.recent_jobs, |(at, ..)| *at < window_start);
     }
 
-    /// Returns the fraction of a worker's slots that were in use during the window.
+    /// Returns the fraction of a worker's slots that were in use during the last `WINDOW`. A slot runs one job at a
+    /// time.
     fn load(&self, index: usize) -> f64 {
         let worker_jobs = self
             .recent_jobs

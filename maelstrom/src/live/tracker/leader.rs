@@ -17,7 +17,7 @@ pub(super) struct LeaderTracker {
 
 struct Reply {
     at: Duration,
-    /// The reported leader and its term, or `None` if the node reported no leader.
+    /// The reported leader and its term, or `None` if the node reported no leader or the request did not succeed.
     reported_leader: Option<(String, i64)>,
 }
 

@@ -10,7 +10,7 @@ use crate::history::{Kind, Operation};
 /// A value is overdue if a node still lacks it this long after the value was acknowledged.
 const OVERDUE_THRESHOLD: Duration = Duration::from_secs(1);
 
-/// The minimum interval between two sampled reads of the same node. Reads are sampled because their results can be
+/// The tracker examines (samples) at most one read per node in this interval, because the result of a read can be
 /// large.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -45,7 +45,8 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
 fn render_row(run: &ListedRun) -> Markup {
     let stored = &run.stored;
     let cell = |metric: Metric| stored.metric(&metric).map(|value| number(&metric, value));
-    // The list does not load histories, so only the stable latencies are available.
+    // The list does not load histories, so request latencies are unknown. It shows stable latencies, which are stored
+    // in the results. A value's stable latency is the time until it appears in all later reads.
     let stable_latency = cell(Metric::Median).zip(cell(Metric::Max));
     let ok_percent = stored.metric(&Metric::Ok).map(|ok| rounded(100.0 * ok, 2));
     let seed = stored.record.as_ref().and_then(RunRecord::known_seed);

@@ -1,4 +1,6 @@
 //! Reads and caches the runs in a store, for the page that lists them.
+//!
+//! The store is the directory in which Eddy saves runs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -43,7 +45,7 @@ impl ListedRun {
         self.stored.record.as_ref()?.label.as_deref()
     }
 
-    /// Returns the description of the run in one line, without the seed.
+    /// Returns the description of the run in one line, without its prefix such as `seed 7: `.
     pub fn description(&self) -> &str {
         let record = self.stored.record.as_ref();
         let text = record.map_or("", |record| &record.description);
@@ -72,6 +74,7 @@ fn modification_time(path: &Path) -> Option<SystemTime> {
 /// A cache of the runs in a store. A finished run is read only once.
 #[derive(Default)]
 pub(super) struct RunCache {
+    /// Maps a run's directory to the modification time of its `results.edn`, and to the run.
     entries: Mutex<BTreeMap<PathBuf, (SystemTime, ListedRun)>>,
 }
 

@@ -1,8 +1,10 @@
 //! Reports each student's best attempt at each official test, as a page and as CSV.
 //!
 //! A student is identified by the run's label (`eddy test --label`), or by the program if there is no label. An attempt
-//! consists of all runs of one build, so a lucky run does not make up for a failed run. If a run's options do not match
-//! any official test, the run does not count toward a challenge, and is listed separately.
+//! consists of all runs of one build of the student's program, so a lucky run does not make up for a failed run. If a
+//! run's options do not match any official test, the run does not count toward a challenge, and is listed separately.
+//!
+//! An official test is the test that Fly.io prescribes for a challenge.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +22,9 @@ use crate::table::Table;
 pub(super) const STYLE: &str =
     "td { vertical-align: top; } .cause { max-width: 18rem; font-size: .9rem; }";
 
-/// The possible outcomes, best first. A run that is "inconclusive" or "not solved" has a valid verdict, but does not
-/// solve its challenge.
+/// The possible outcomes, best first. Here, "valid" means that the attempt solves its challenge. "Inconclusive" and
+/// "not solved" mean that the checker's verdict is valid, but that the attempt does not count as a solution, for
+/// example because it exceeds a latency limit.
 const OUTCOMES: [&str; 8] = [
     "valid",
     "inconclusive",
@@ -165,7 +168,7 @@ fn attempted_tests<'a>(run: &'a ListedRun, tests: &'a [OfficialTest]) -> Vec<Tes
 }
 
 /// Returns whether two runs are known to use the same build and arguments. An interrupted run never matches, because it
-/// provides no evidence about its build.
+/// does not show whether its build is correct.
 fn is_same_build(a: &ListedRun, b: &ListedRun) -> bool {
     let build = |run: &ListedRun| {
         let record = run

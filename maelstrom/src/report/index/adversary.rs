@@ -1,5 +1,5 @@
 //! Renders the adversary's moves on a run's index page. The adversary is a fault injector that observes the run and
-//! attacks the node that is in charge.
+//! attacks the node that is in charge, such as the leader. A move is one of its actions.
 
 use eddy_bench::explanation::Explanation;
 use eddy_bench::text::counted;
@@ -8,7 +8,8 @@ use maud::{Markup, html};
 
 use crate::history::History;
 
-/// The number of moves that are visible by default. This covers about five rounds of attacks.
+/// The number of moves that are visible by default. This covers about five rounds of the attack, each of which takes
+/// several moves.
 const VISIBLE_MOVES: usize = 20;
 
 /// Renders the moves that led up to the anomaly, followed by a collapsed list of all moves. Renders nothing if the run

@@ -19,7 +19,8 @@ const MAX_GROUPS: usize = 40;
 /// The maximum length of an error, in characters.
 const MAX_ERROR_CHARS: usize = 200;
 
-/// The key of a group: function, outcome and kind of error.
+/// The key of a group: function (such as `read`), outcome and kind of error. The outcome is `None` if the operation
+/// never completed.
 type GroupKey = (String, Option<Kind>, String);
 
 #[derive(Default)]

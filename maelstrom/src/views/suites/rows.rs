@@ -1,5 +1,5 @@
-//! Prints the table of `eddy suite` one row at a time. A Maelstrom run takes almost a minute, so each row is printed as
-//! soon as it is ready.
+//! Prints the table of `eddy suite` one row at a time, with a row for each suite (a named test of one program). A
+//! Maelstrom run takes almost a minute, so each row is printed as soon as it is ready.
 
 use std::collections::BTreeMap;
 
@@ -72,6 +72,7 @@ fn estimate_widths(columns: &Columns, group: &[&SuiteResult]) -> Vec<usize> {
         let cells = columns.cells(result);
         widths.resize(cells.len(), 0);
         for (width, cell) in widths.iter_mut().zip(cells) {
+            // A dash is the placeholder for a value that is not known yet.
             let padding = if cell.starts_with('–') {
                 VALUE_CHARS - 1
             } else {
