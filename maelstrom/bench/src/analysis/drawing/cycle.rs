@@ -6,7 +6,7 @@ use crate::explanation::{Tone, Transaction};
 use super::Layout;
 use super::pen::{self, Pen, Point, text_width, wrap};
 
-/// The height of a transaction card's header, in pixels.
+/// The height of a card's header, in pixels. A card is the box that shows one transaction.
 const HEADER_HEIGHT: f64 = 46.0;
 
 /// Draws a dependency cycle as SVG.
@@ -139,8 +139,9 @@ impl<'a> CycleLayout<'a> {
         }
     }
 
-    /// Returns the y coordinate at which an event's arrow attaches to a transaction. The arrow attaches to the row of
-    /// the read or write that proves the dependency.
+    /// Returns the y coordinate at which an arrow attaches to a transaction. Each arrow is one event of the
+    /// explanation, and `event` is the index of the transaction at which the arrow starts. The arrow attaches to the
+    /// row of the read or write that proves the dependency, or to the header if there is no such row.
     fn arrow_y(&self, transaction: usize, event: usize) -> f64 {
         let top = self.cards[transaction].top_left.y;
         let mut parts = self.transactions[transaction].parts.iter();

@@ -23,16 +23,16 @@ const HEIGHT: f64 = 480.0;
 const TOP: f64 = 92.0;
 const BOTTOM: f64 = 404.0;
 
-/// The space for axis labels to the left of a panel, and the margin of the chart.
+/// The space for axis labels to the left of a panel, and the margin of the chart, in pixels.
 const AXIS_WIDTH: f64 = 44.0;
 const MARGIN: f64 = 16.0;
 
-/// Generous estimates of the character width and the line height, since the reader's font is unknown.
+/// Generous estimates of the character width and the line height in pixels, since the reader's font is unknown.
 const CHAR_WIDTH: f64 = 7.0;
 const LINE_HEIGHT: f64 = 13.0;
 
-/// The candidate distances between a point and its label, in order of preference. At every distance except the first, a
-/// line connects the label to its point.
+/// The candidate distances between a point and its label in pixels, in order of preference. At every distance except
+/// the first, a line connects the label to its point.
 const LABEL_DISTANCES: [f64; 4] = [8.0, 20.0, 34.0, 50.0];
 
 /// A chart with one panel for each kind of latency.
@@ -191,7 +191,7 @@ impl Frontier {
                 y_axis.position(limit.latencies[panel]),
             );
             svg.rect("limit", (left, BOTTOM), corner).empty();
-            // Points cluster near the box's top right corner, so its label goes at the top left.
+            // Points cluster near the box's top right corner, so the limit's label goes at the top left.
             let area = Rect::text_bounds(&limit.name, (left + 4.0, corner.1 - 3.0), (1.0, -1.0));
             svg.text("limit", (area.left, area.baseline()), &limit.name);
             labels.occupied_areas.push(area);
@@ -264,7 +264,7 @@ fn draw_marker(svg: &mut Svg, kind: Kind, is_correct: bool, (x, y): (f64, f64)) 
         .empty();
 }
 
-/// An axis. It is logarithmic unless it has to show zero.
+/// An axis. It is linear if it has to show zero, and logarithmic otherwise.
 struct Axis {
     is_logarithmic: bool,
     low: f64,

@@ -1,4 +1,4 @@
-//! Draws a log as a grid, with a row for each operation and a column for each offset.
+//! Draws one key of a Kafka-style log as a grid, with a row for each operation and a column for each offset.
 
 use crate::explanation::{Grid, Tone};
 
@@ -9,7 +9,8 @@ use super::pen::{self, Pen, Point, text_width, wrap};
 pub(super) fn draw(grid: &Grid, title: &str, layout: Layout) -> String {
     let is_wide = layout == Layout::Wide;
     let name_widths = grid.rows.iter().map(|row| text_width(&row.name, 17.0));
-    // The narrow layout puts an operation's name above its cells.
+    // The x coordinate at which the cells start. The wide layout needs room for the operations' names to the left of
+    // the cells. The narrow layout puts the names above the cells.
     let left = layout.pick(name_widths.fold(150.0, f64::max) + 30.0, 6.0);
     let cells = grid.rows.iter().flat_map(|row| &row.cells);
     let texts = cells.map(|cell| &cell.text);

@@ -1,7 +1,7 @@
 //! Draws the explanation of an anomaly as SVG.
 //!
 //! The pictures are styled by `explanation.css` in the page that embeds them. Each shape has a CSS class for its
-//! meaning, and a `data-event` attribute that identifies the shape's event.
+//! meaning, and a `data-event` attribute that identifies which of the explanation's events the shape shows.
 
 mod cycle;
 pub mod frontier;

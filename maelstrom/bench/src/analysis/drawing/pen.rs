@@ -96,7 +96,7 @@ pub(super) fn draw(
 }
 
 impl Pen<'_> {
-    /// Draws an event's shapes as a group, so that the page can highlight them together.
+    /// Draws the shapes for one of the explanation's events as a group, so that the page can highlight them together.
     pub fn event_group(
         &mut self,
         event: usize,
@@ -124,7 +124,7 @@ impl Pen<'_> {
         self.svg.line(class, (from.x, from.y), (to.x, to.y));
     }
 
-    /// Draws a rectangle between two corners.
+    /// Draws a rectangle between two opposite corners. `radius` is the corner radius, in pixels.
     pub fn rect(&mut self, class: &str, from: impl Into<Point>, to: impl Into<Point>, radius: f64) {
         let (from, to) = (from.into(), to.into());
         self.svg

@@ -22,6 +22,7 @@ pub(super) const MIN_MESSAGE_LENGTH: f64 = 62.0;
 pub(super) struct PlacedMark<'a> {
     pub mark: &'a Mark,
     pub start_column: usize,
+    /// `None` if the mark has no end time, such as a message that never arrived.
     pub end_column: Option<usize>,
 }
 
@@ -185,7 +186,8 @@ impl<'a> Placement<'a> {
     /// Returns half the length of an operation along the time axis.
     pub fn half_length(&self, mark: &Mark) -> f64 {
         let lines = self.label_lines(&mark.label);
-        // The narrow layout puts the client and the state above or below the operation.
+        // In the narrow layout, time runs downward, so the annotations above or below the operation (its client and the
+        // node's state) add to its length.
         let annotation_height = if mark.beside.len() > 1 { 32.0 } else { 18.0 };
         self.layout.pick(
             text_width(&lines[0], 17.0) / 2.0 + 10.0,

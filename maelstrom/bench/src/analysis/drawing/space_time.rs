@@ -100,8 +100,8 @@ impl Lanes {
         }
     }
 
-    /// Draws a message that was lost at the given `fraction` of the way to its destination. Returns the end of its
-    /// line.
+    /// Draws a message that was lost at the given `fraction` of the way to its destination. Returns the point at which
+    /// the message's line ends.
     pub fn lost_message(
         &self,
         svg: &mut Svg,
@@ -114,7 +114,7 @@ impl Lanes {
         end
     }
 
-    /// Draws a state of a node as a bar on its lane.
+    /// Draws a state of a node as a bar on its lane. `width` is the thickness of the bar, in pixels.
     pub fn bar(&self, svg: &mut Svg, class: &str, lane: usize, along: Range<f64>, width: f64) {
         let middle = self.across(lane);
         self.band(

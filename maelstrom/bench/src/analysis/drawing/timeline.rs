@@ -1,4 +1,7 @@
 //! Lays out an explanation's timeline as a space-time diagram, and labels it.
+//!
+//! Each node has a lane, which is a line along the time axis. A mark is a shape on the timeline, such as an operation
+//! or a message.
 
 use crate::explanation::{Mark, Shape, Timeline, Tone};
 

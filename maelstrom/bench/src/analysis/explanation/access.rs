@@ -1,4 +1,6 @@
 //! Extracts from a run's messages the reads and writes that nodes sent to the key-value services.
+//!
+//! A row is the index of a message in the message table.
 
 use std::collections::BTreeMap;
 

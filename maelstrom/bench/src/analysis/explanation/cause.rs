@@ -9,7 +9,7 @@ use super::records::Records;
 use crate::edn::Value;
 use crate::net::{Fate, Intervention};
 
-/// A row of the message table.
+/// The index of a message in the run's message table.
 pub(super) type Row = usize;
 
 /// A cause of an anomaly. If several causes apply, the one that sorts first is reported, so the more specific variants
@@ -17,7 +17,7 @@ pub(super) type Row = usize;
 /// explanations come first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
-    /// No poll ever returns the message at the requested offset.
+    /// Every poll skips the message at the offset that the poll requested.
     PollsSkipRequestedOffset { poll: PollStart },
     /// The messages of one poll are not sorted by offset.
     PollOutOfOrder { poll: usize, order: PollOrder },
@@ -27,14 +27,17 @@ pub(super) enum Cause {
         message: Row,
         error: Row,
     },
-    /// A node overwrote a value in a service without having read that value. The rows refer to the requests.
+    /// A node overwrote a value in a key-value service without having read that value. The node based `write` on
+    /// `read`, and so replaced `lost_write`. `same_read` is the read before `lost_write`, if it returned the same value
+    /// as `read`. Each row refers to a request.
     LostUpdate {
         same_read: Option<Row>,
         read: Row,
         lost_write: Row,
         write: Row,
     },
-    /// A node executed a client's compare-and-set as a plain write, while the service held an unexpected value.
+    /// A node executed a client's compare-and-set as a plain write, while the service held a value other than
+    /// `expected`.
     UncheckedWrite {
         previous_write: Row,
         write: Row,
@@ -95,14 +98,14 @@ pub(super) enum Cause {
     },
     /// A node was killed between two operations that it executed.
     Killed { kill: usize, node: String },
-    /// A node answered from its local state before an update arrived, or the update was dropped.
+    /// A node answered from its local state without having received an update. The update was either late or dropped.
     MissedUpdate {
         message: Row,
         key: Value,
         value: Value,
         execution: Execution,
     },
-    /// A node was killed after it had received an element.
+    /// A node was killed after it had received an element of a set.
     KilledWithElement {
         path: DeliveryPath,
         kill: usize,
@@ -115,13 +118,15 @@ pub(super) enum Cause {
         path: DeliveryPath,
         attempts: Vec<Row>,
     },
-    /// A node received an element but does not return it in reads.
+    /// A node received an element but does not return it in reads. `was_read` is whether an earlier read on that node
+    /// did return the element.
     Discarded {
         path: DeliveryPath,
         received_at: Duration,
         was_read: bool,
     },
-    /// A node lacks an element because its neighbor had the element but never forwarded it.
+    /// A node lacks an element because its neighbor had the element but never forwarded it. `is_only_in_topology` means
+    /// that the two nodes are adjacent in the topology but exchanged no messages.
     NotForwarded {
         is_only_in_topology: bool,
         path: DeliveryPath,
@@ -197,7 +202,8 @@ pub(super) struct PollStart {
     pub first: i64,
 }
 
-/// The order in which all polls of a key list their messages.
+/// The order that all polls of a key use instead of ascending offsets. `AsStrings` means that the offsets are sorted as
+/// text, so that 10 comes before 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum PollOrder {
     Descending,
@@ -205,7 +211,7 @@ pub(super) enum PollOrder {
     Other,
 }
 
-/// The first merge that left a node with a wrong count.
+/// The first time that a counter node merged a received count into its own and got a wrong result.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Merge {
     pub message: Row,
@@ -282,11 +288,12 @@ impl Cause {
         )
     }
 
-    /// Returns the replay intervention that undoes the fault or message drop behind this cause. Returns `None` if the
-    /// cause involves neither.
+    /// Returns the replay intervention that removes the fault or message drop behind this cause. An intervention is a
+    /// change that is applied when the run is replayed. Returns `None` if the cause involves neither.
     pub fn intervention(&self, records: &Records<'_>) -> Option<Intervention> {
         let suspend_fault = |fault: &crate::trace::FaultInterval| match &*fault.name {
-            // A kill or a pause is injected at one instant, and other faults may continue while the node is down.
+            // A kill or a pause is injected at one instant, so suspend faults only at that instant. Other faults that
+            // occur while the node is down stay in the replay.
             "kill" | "pause" => Intervention::SuspendFaults(fault.from, fault.from),
             _ => Intervention::SuspendFaults(
                 fault.from,

@@ -1,5 +1,5 @@
-//! Builds an explanation by collecting its events and its marks. A mark is a shape that represents an event in the
-//! timeline picture, which has one lane per node.
+//! Builds an explanation by collecting its events and its marks. An event is one sentence about an operation, a message
+//! or a fault. A mark is a shape that represents an event in the timeline picture, which has one lane per node.
 
 use std::time::Duration;
 
@@ -15,7 +15,8 @@ pub(super) struct Draft<'a> {
     pub records: &'a Records<'a>,
     pub subject: Subject<'a>,
     pub events: Vec<Event>,
-    /// A grid or a cycle to show instead of the timeline. The picture refers to events by index.
+    /// Another picture to show instead of the timeline: a grid of log offsets, or a cycle of transactions. The picture
+    /// refers to events by index.
     pub picture: Option<Picture>,
     timeline: Timeline,
 }
@@ -31,7 +32,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Adds an event, and returns its index for use in marks.
+    /// Adds an event, and returns its index for use in marks. `place` names the node at which the event happened.
     pub fn add_event(&mut self, at: Duration, place: &str, text: String, record: Record) -> usize {
         self.events.push(Event {
             at,
@@ -63,6 +64,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds a mark for an event. The mark extends from `nodes[0]` to `nodes[1]`, and from time `from` to time `to`.
+    /// `to` is `None` if the mark has no end time.
     pub fn add_mark(
         &mut self,
         (event, tone, label): (usize, Tone, &str),
@@ -157,7 +159,8 @@ impl<'a> Draft<'a> {
         self.add_operation(self.records.operation(index), tone)
     }
 
-    /// Adds an operation with its standard wording, unless it is already an event. Returns the index of the event.
+    /// Adds an operation with its standard wording, and returns the index of its event. If the operation was added
+    /// before, only returns the existing index.
     pub fn add_operation(&mut self, operation: &Operation, tone: Tone) -> usize {
         let (invocation, completion) = self.records.pair(operation);
         let index = completion.unwrap_or(invocation).index;
@@ -246,7 +249,8 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds the server-to-server messages that were sent before the last operation, but only if all of the run's
-    /// messages fit into the explanation. In such a small run, the order of the messages usually matters.
+    /// server-to-server messages fit into the explanation. In such a small run, the order of the messages usually
+    /// matters.
     fn add_messages_if_all_fit(&mut self) {
         let records = self.records;
         let shown_records: Vec<Record> = self.events.iter().map(|event| event.record).collect();
@@ -276,7 +280,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Builds the explanation. Events are sorted by time, except that the events of a cycle keep their order.
+    /// Builds the explanation. `anomaly` is the anomaly's name, and `claim` and `cause` are the two halves of the
+    /// headline. Events are sorted by time, except that the events of a cycle keep their order.
     pub fn finish(mut self, anomaly: &str, claim: &str, cause: Option<String>) -> Explanation {
         if self.picture.is_none() {
             self.add_messages_if_all_fit();

@@ -1,9 +1,9 @@
 //! Tests a suspected cause by replaying a deterministic run without the suspected fault or message drop.
 //!
 //! A run may fail in several places, so removing one fault or drop (an intervention) does not always make the run pass.
-//! A cause is therefore also confirmed if its own anomaly disappears and a second replay without any faults passes. The
-//! second replay guards against an anomaly that merely moved, because every intervention changes the timing of later
-//! events.
+//! A cause is therefore confirmed in either of two cases. In the first, the replay passes. In the second, the anomaly
+//! that the cause explains disappears, and another replay without any faults passes. That extra replay guards against
+//! an anomaly that merely moved, because every intervention changes the timing of later events.
 
 use std::time::Duration;
 
@@ -41,8 +41,8 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the evidence for a cause. Returns `None` if the replay refutes the cause, aborts, or would exceed
-    /// `REPLAYS_MAX`.
+    /// Returns the evidence for a cause. A cause that involves no fault or drop is not replayed, and rests on the run's
+    /// records alone. Returns `None` if the replay refutes the cause, aborts, or would exceed `REPLAYS_MAX`.
     pub fn test_cause(&mut self, anomaly: &Anomaly<'_>, cause: &Cause) -> Option<Evidence> {
         let records = self.records;
         let Some(intervention) = cause.intervention(records) else {
@@ -71,7 +71,8 @@ impl<'a> Experiments<'a> {
         }
     }
 
-    /// Returns the outcome of the replay with `intervention`. Runs the replay unless it is cached or over the limit.
+    /// Returns the outcome of the replay with `intervention`. Each replay runs only once. Returns `None` if the replay
+    /// aborted or would exceed `REPLAYS_MAX`.
     fn replay_cached(&mut self, intervention: Intervention) -> Option<&(Results, History)> {
         let is_new = self
             .outcomes

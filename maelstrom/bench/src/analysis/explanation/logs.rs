@@ -21,7 +21,8 @@ const LINE_CHARS_MAX: usize = 160;
 
 impl Results {
     /// Stores a log excerpt. For each node involved in the failure, the excerpt has the last lines before that node's
-    /// last relevant event. Call this method after the explanation has been derived.
+    /// last relevant event. Call this method after the explanation of the failure has been derived, because the
+    /// explanation determines which nodes are involved.
     #[doc(hidden)]
     pub fn quote_log(&mut self, history: &History, log: &Log) {
         let mut positions: Vec<usize> = Vec::new();

@@ -8,7 +8,8 @@
 //! Module `anomaly` finds the operations that contradict each other. Module `detect` examines the records of the run
 //! and returns possible causes as data. In a simulated run, module `experiment` replays the run to test each cause that
 //! involves a fault. Module `render` turns the first confirmed cause into text. The console, the HTML pages,
-//! `results.json` and shrunk runs all show the same [`Explanation`], whose [`Picture`] describes how to draw it.
+//! `results.json` and shrunk (minimized) runs all show the same [`Explanation`], whose [`Picture`] describes how to
+//! draw it.
 
 mod access;
 mod anomaly;
@@ -50,7 +51,8 @@ pub const EVENTS_MAX: usize = 11;
 
 impl Explanation {
     /// Explains the first anomaly that the workload's checker found, or returns `None` if it found none. Without
-    /// `messages`, the explanation contains only operations and faults.
+    /// `messages`, the explanation contains only operations and faults. If `results` already holds an explanation that
+    /// was tested by replay, returns that explanation.
     pub fn of(
         results: &Results,
         history: &History,
@@ -106,8 +108,8 @@ impl Explanation {
         ))
     }
 
-    /// Returns an explanation for each transaction cycle and each log anomaly, except for the anomaly that the run's
-    /// main explanation already covers.
+    /// Returns an explanation for each transaction cycle and each anomaly of a Kafka-style log, except for the anomaly
+    /// that the run's main explanation already covers.
     pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
         let main_anomaly = results.explained().map(|explanation| &*explanation.anomaly);
@@ -119,7 +121,7 @@ impl Explanation {
     }
 
     /// Builds an explanation that lists the first operations and faults of the run. This is for runs in which the
-    /// workload's checker found no anomaly.
+    /// workload's checker found no anomaly. `claim` becomes the headline.
     pub fn of_operations(
         results: &Results,
         history: &History,

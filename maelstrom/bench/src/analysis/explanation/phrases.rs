@@ -13,10 +13,10 @@ use crate::text::shortened;
 const VALUE_CHARS_MAX: usize = 60;
 const LABEL_CHARS_MAX: usize = 22;
 
-/// The number of trailing list elements that are shown.
+/// The number of trailing list elements that are shown for a read in a transaction.
 const ELEMENTS_SHOWN: usize = 5;
 
-/// The number of elements that are shown on each side of the relevant element.
+/// The number of elements that are shown on each side of the relevant element in an excerpt of a list.
 const CONTEXT_ELEMENTS: usize = 2;
 
 /// The key or set member that an explanation is about. Operations are described only in terms of their effect on that
@@ -100,8 +100,8 @@ impl<'a> KeyAccess<'a> {
     }
 }
 
-/// Formats a value. A list is shortened to the part around `element`, or to its last elements if `element` is absent:
-/// `… 3 2 5 …`.
+/// Formats a value. A list is shortened to the part around `element`, as in `… 3 2 5 …`. If `element` is `None` or not
+/// in the list, the last elements are shown.
 pub(super) fn excerpt(value: &Value, element: Option<&Value>) -> String {
     let list = match value.as_seq() {
         Some(list @ [_, ..]) => list,
@@ -242,9 +242,9 @@ pub(super) fn describe_echo_reply(completion: &Operation) -> String {
     shortened(&text, VALUE_CHARS_MAX)
 }
 
-/// Formats the value of an operation so that it can follow the function name, such as `4 to key 0` after `write`, or
-/// `{k1: [[3, 7]]}` after `poll`. Returns an empty string for `nil`. Lists in transactions are shortened to their last
-/// `elements_max` elements.
+/// Formats the value of an operation so that it can follow the function name `f`, such as `4 to key 0` after `write`,
+/// or `{k1: [[3, 7]]}` after `poll`. Returns an empty string for `nil`. Lists in transactions are shortened to their
+/// last `elements_max` elements.
 pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usize) -> String {
     let register = value.as_seq().filter(|_| workload == "lin-kv");
     let strip_function_name = |text: String| match text.strip_prefix(f) {
@@ -269,8 +269,8 @@ pub fn value_in_words(workload: &str, f: &str, value: &Value, elements_max: usiz
     }
 }
 
-/// Describes the micro-operations (reads, writes, sends or polls) within an operation. Returns `None` for any other
-/// value.
+/// Describes the micro-operations (reads, writes, sends or polls) in an operation's value, in at most `VALUE_CHARS_MAX`
+/// characters. Returns `None` if the value is not a list of micro-operations.
 fn summarize_micro_ops(value: &Value) -> Option<String> {
     describe_micro_ops(value, ELEMENTS_SHOWN)
         .map(|description| shortened(&description, VALUE_CHARS_MAX))

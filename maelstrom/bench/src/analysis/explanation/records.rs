@@ -1,4 +1,7 @@
-//! The records of a run, with the queries that explanations need.
+//! Bundles everything that was recorded about a run, and provides the queries that explanations need.
+//!
+//! A row is the index of a message in the message table. An endpoint is a sender or receiver of messages: a client, a
+//! node or a service.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -170,8 +173,8 @@ impl<'a> Records<'a> {
         node.unwrap_or_else(|| self.client(operation))
     }
 
-    /// Returns the node that an operation was sent to. The sources, in order of preference, are the messages, the
-    /// operation's value, and the assignment of clients to nodes.
+    /// Returns the node that an operation was sent to, or `None` if it is unknown. The sources, in order of preference,
+    /// are the messages, the operation's value, and the assignment of clients to nodes.
     pub fn known_node(&self, operation: &Operation) -> Option<String> {
         let from_messages = self.client_and_node(operation).map(|[_, node]| node);
         let from_value = operation.value.get("node").and_then(Value::as_str);
@@ -267,7 +270,8 @@ impl<'a> Records<'a> {
         requests.get(&invocation.index).copied()
     }
 
-    /// Returns the message row of an event. The row serves as a tiebreaker when simultaneous events are sorted.
+    /// Returns the row of the message that `record` refers to. For an operation, this is its request, and a fault has
+    /// no row. The row serves as a tiebreaker when simultaneous events are sorted.
     pub fn message_row(&self, record: Record) -> Option<usize> {
         match record {
             Record::Operation(index) => self.request_row(self.history.get(index)?),
@@ -276,8 +280,8 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns the fault that dropped a message. The fault must match the message's fate, and must have been active
-    /// while the message was in flight.
+    /// Returns the fault that dropped a message. The kind of fault must match the recorded reason for the drop (the
+    /// message's fate), and the fault must have been active while the message was in flight.
     pub fn fault_that_dropped(&self, message: &MessageRow) -> Option<&FaultInterval> {
         let kind = match message.fate? {
             Fate::Partitioned => "partition",

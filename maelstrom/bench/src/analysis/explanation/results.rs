@@ -20,8 +20,8 @@ impl Results {
         self.name_clients(clients.collect());
     }
 
-    /// Explains a deterministic run, and tests the cause by replaying the run. A later call to
-    /// [`explain`](Results::explain) does not overwrite this explanation.
+    /// Explains a deterministic run, and tests the cause by replaying the run. Does nothing if the run was interrupted.
+    /// A later call to [`explain`](Results::explain) does not overwrite this explanation.
     #[doc(hidden)]
     pub fn explain_by_replay(
         &mut self,

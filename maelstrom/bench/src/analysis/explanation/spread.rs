@@ -1,4 +1,7 @@
-//! Traces how a value spread from node to node, based on the messages that can carry it.
+//! Traces how a value spread from node to node, based on the messages that carry it.
+//!
+//! A row is the index of a message in the message table. An endpoint is the index of a client, node or service in that
+//! table.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +34,8 @@ pub struct Spread<'a> {
 }
 
 impl<'a> ValueFields<'a> {
-    /// Returns how `value` spread. `value` must be one of the values that were passed to [`learn`](ValueFields::learn).
+    /// Returns how `value` spread, or `None` if no node received it from a client. `value` must be one of the values
+    /// that were passed to [`learn`](ValueFields::learn).
     pub fn spread(&self, value: &str) -> Option<Spread<'a>> {
         Some(Spread::new(
             self.table,
@@ -42,7 +46,8 @@ impl<'a> ValueFields<'a> {
 }
 
 impl<'a> Spread<'a> {
-    /// Traces a value from its `origins` through `rows`, the messages that carry it.
+    /// Traces a value through `rows`, the messages that carry it. `origins` maps each node that received the value from
+    /// a client to the arrival time in microseconds.
     fn new(table: &'a MessageTable, origins: &BTreeMap<usize, i64>, rows: &[usize]) -> Spread<'a> {
         let from_clients = origins.iter().map(|(&node, &at_us)| (node, at_us, None));
         let from_servers = rows.iter().filter_map(|&row| {

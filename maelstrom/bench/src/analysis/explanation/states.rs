@@ -1,4 +1,5 @@
-//! Annotates the picture of an anomaly with the nodes' reported states, where they help to explain the anomaly.
+//! Annotates the picture of an anomaly with the states that the nodes reported about themselves during the run. Only
+//! states that help to explain the anomaly are shown.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -77,7 +78,8 @@ fn last_state(states: &StateLog, node: &str, at: Duration) -> Option<Json> {
     states.state_at(node, at.as_micros() as i64)
 }
 
-/// Describes whether the field `has` of a state contains `value`.
+/// Describes whether a node's set contains `value`. A node reports its set in the field `has` of its state. Returns
+/// `None` if the state has no such list.
 fn describe_membership(reported_state: &Json, value: &str) -> Option<String> {
     let member: Json = serde_json::from_str(value).ok()?;
     let verb = if reported_state["has"].as_array()?.contains(&member) {

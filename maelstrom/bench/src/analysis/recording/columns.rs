@@ -23,7 +23,7 @@ const MAX_EVIDENCE_CHARS: usize = 20_000;
 /// The messages as columns of numbers, which are computed lazily during serialization.
 pub struct MessageColumns<'a> {
     pub rows: &'a [MessageRow],
-    /// The display position of each endpoint.
+    /// The position at which each endpoint (client, node or service) is displayed, indexed by endpoint.
     pub positions: Vec<usize>,
     /// The history index of each operation's invocation, in the same order as the operation columns.
     pub invocations: Vec<usize>,
@@ -39,7 +39,8 @@ impl Serialize for MessageColumns<'_> {
                 .position(|candidate| *candidate == name)
                 .unwrap_or(0)
         };
-        // Each message's time in flight, and the row of the operation that caused it. Both are -1 if unknown.
+        // Each message's time in flight in microseconds, and the position in the operation columns of the operation
+        // that caused the message. Both are -1 if unknown.
         let durations =
             rows().map(|row| row.ended_us.map_or(-1, |ended_us| ended_us - row.sent_us));
         let operation_rows = rows().map(|row| self.invocations.binary_search(&row.operation?).ok());
@@ -72,8 +73,9 @@ pub struct OperationColumns<'a> {
     evidence_indices: BTreeSet<usize>,
 }
 
-/// Returns the operations of a history as columns, together with the table of function names that column `f` refers to.
-/// Operations in `evidence_indices` get a much higher limit on value length.
+/// Returns the operations of a history as columns, together with the table of function names that their column `f`
+/// refers to. `client_position` returns the display position of an operation's client. Operations in `evidence_indices`
+/// get a much higher limit on value length.
 pub fn operation_columns<'a>(
     workload: &'a str,
     history: &'a History,
@@ -206,7 +208,8 @@ impl Display for OperationSummary<'_> {
     }
 }
 
-/// Returns the names of the message fates (delivered, dropped and so on). Column `f` holds indices into this list.
+/// Returns the names of the message fates (delivered, dropped and so on). Column `f` of the messages holds indices into
+/// this list.
 pub(crate) fn fate_names() -> Vec<&'static str> {
     let recorded_fates = Fate::ALL.iter().filter(|fate| **fate != Fate::Duplicated);
     ["unknown"]

@@ -1,7 +1,8 @@
 //! Converts a run to the format of the player, the web page that replays a run. The format consists of JSON columns of
 //! numbers, plus the message bodies.
 //!
-//! Eddy's reports embed the recording in compressed form. The book computes it in the browser.
+//! Eddy's reports embed the recording in compressed form. The book, this project's interactive tutorial, computes the
+//! recording in the browser.
 
 mod columns;
 mod pack;
@@ -31,7 +32,7 @@ pub use pack::base64;
 /// The maximum number of messages on the page. A browser opens a page of this size in about a second.
 const MAX_MESSAGES: usize = 400_000;
 
-/// The maximum size of all bodies together, in bytes before compression.
+/// The maximum size of all message bodies together, in bytes before compression.
 const MAX_BODIES_BYTES: usize = 40 << 20;
 
 /// The maximum size of one body, in bytes. The limit is lower in a run with very many messages.
@@ -44,8 +45,8 @@ const MAX_LOG_LINES: usize = 200_000;
 /// The maximum total size of the log lines, in bytes before compression.
 const MAX_LOG_BYTES: usize = 20 << 20;
 
-/// The maximum number of message body bytes to search for value fields. The search must be fast, because the book
-/// repeats it after every command.
+/// The maximum number of message body bytes to search for the fields in which nodes send each other the values of a
+/// set. The search must be fast, because the book repeats it after every command.
 const MAX_SEARCHED_BYTES: usize = 512 << 10;
 
 /// A recorded run. If the run has too many messages, only the messages around its first anomaly are kept.
@@ -72,6 +73,7 @@ pub struct Columns<'a> {
     functions: Vec<&'a str>,
     faults: Vec<Json>,
     findings: Vec<Json>,
+    /// The nodes whose log files are stored next to the page.
     logs: Vec<String>,
     /// The names of the fields in which nodes send each other the values of a set.
     #[serde(rename = "valueFields", skip_serializing_if = "BTreeSet::is_empty")]
@@ -219,7 +221,8 @@ impl<'a> Recording<'a> {
         self
     }
 
-    /// Adds the state reports in the row format of `states.jsonl`, with the same total size limit as the bodies.
+    /// Adds the states that the nodes reported about themselves, in the row format of `states.jsonl`, with the same
+    /// total size limit as the bodies.
     pub fn with_states(mut self, states: &StateLog) -> Recording<'a> {
         let mut bytes = 0;
         let is_within_limit = |report: &&StateReport| {
@@ -311,14 +314,14 @@ pub struct Timeline<'a> {
     /// The operations.
     #[serde(rename = "ops")]
     pub operations: OperationColumns<'a>,
-    /// The names of the functions.
+    /// The names of the operations' functions, such as `read`.
     #[serde(rename = "fs")]
     pub functions: Vec<&'a str>,
     /// The faults, in the format of [`shown_fault`].
     pub faults: Vec<Json>,
     /// The history indices of the operations that are involved in anomalies.
     pub anomalies: &'a [usize],
-    /// The name of each outcome.
+    /// The name of each outcome that an operation can have, indexed by the outcome code in `operations`.
     pub outcomes: [&'static str; 4],
     /// Whether the report includes a messages page.
     pub messages: bool,

@@ -1,4 +1,6 @@
-//! Recommends the lesson step that addresses the largest cost in a run's traffic.
+//! Recommends the lesson step that addresses the largest cost in a run's traffic. A lesson improves the solution of a
+//! workload in named steps, such as `star` or `batches`. A cost is the number of messages that are spent on one
+//! purpose, such as acknowledgements.
 
 use serde::Serialize;
 
@@ -19,7 +21,7 @@ const BATCHABLE_RATE_MIN: f64 = 10.0;
 /// the path's total time.
 const DELIBERATE_WAIT_SHARE_MIN: f64 = 0.1;
 
-/// The number of hops in the longest path through a star.
+/// The number of hops in the longest path through a star topology, in which all nodes connect to one hub.
 const STAR_HOPS: usize = 2;
 
 /// A recommended step of a lesson, and the reason for recommending it.
@@ -60,8 +62,8 @@ fn format_percent(share: f64) -> String {
     format!("{:.0}%", 100.0 * share)
 }
 
-/// Returns advice for a broadcast run. In order, the priorities are correctness, then a latency limit that the topology
-/// cannot meet, then the number of messages, and finally latency.
+/// Returns advice for a broadcast run. Problems are reported in this order of priority: lost values, a topology that
+/// cannot meet the latency limit, too many messages, and any other avoidable latency.
 fn broadcast_advice(traffic: &Traffic, max_latency_ms: Option<f64>) -> Option<Advice> {
     if traffic.dropped > 0 {
         // If messages were dropped, the costs are distorted by retries, probes and rerouting, so give advice only about
@@ -148,8 +150,8 @@ fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice>
     let mut candidates = Vec::from_iter(is_busy.then_some((costs.empty, empty_message_advice)));
     let is_batched = stats.per_message() >= BATCHED_VALUES_MIN;
     if is_batched && traffic.share(traffic.needless_retries) < REPORTED_SHARE_MIN / 2.0 {
-        // This looks like periodic gossip, which has no retry timeout to tune. Count only batches that have no new
-        // value, because adding old values to a useful batch costs no extra message.
+        // Batches with few needless retries suggest periodic gossip, which has no retry timeout to tune. Count only
+        // batches that have no new value, because adding old values to a useful batch costs no extra message.
         let finding = describe_cost(
             costs.fully_resent,
             "batches whose values the same sender has all delivered before",
@@ -218,8 +220,8 @@ fn batching_advice(stats: &ValueStats) -> Advice {
         stats.per_second
     );
     let mut remedy = "Collect values for a short time and send them in one batch.".to_owned();
-    // A value must cross one link for each node that it has to reach. That number is half of `tree_links`, which counts
-    // both directions.
+    // A value must cross one link for each other node. `tree_links` counts each edge of a spanning tree in both
+    // directions, so the number of other nodes is `tree_links / 2`.
     let rate_per_link =
         stats.per_second * (stats.tree_links / 2) as f64 / stats.links.max(1) as f64;
     if stats.links > stats.tree_links && rate_per_link < BATCHABLE_RATE_MIN {
@@ -270,7 +272,8 @@ fn repeated_wait_advice(path: &Path) -> Option<Advice> {
     })
 }
 
-/// Describes the load on the services if an operation makes at least one service request (two messages) on average.
+/// Describes the load on the key-value services. Returns `None` if the load is low: operations average less than one
+/// service request (two messages), or the services account for less than half of the messages.
 fn describe_service_load(traffic: &Traffic) -> Option<String> {
     let per_op = traffic.per_op(traffic.with_services);
     let share = traffic.share(traffic.with_services);
@@ -309,8 +312,8 @@ fn kafka_advice(traffic: &Traffic) -> Option<Advice> {
 
 fn register_advice(traffic: &Traffic) -> Option<Advice> {
     let per_op = traffic.per_op(traffic.messages - traffic.with_services);
-    // Most transactions contain a write. A node that replicates each write set separately therefore exceeds this
-    // threshold, even without acknowledgements.
+    // Most transactions contain a write. A node that replicates each write set separately therefore exceeds 0.5
+    // messages per transaction, even without acknowledgements.
     (per_op >= 0.5).then(|| {
         Advice::new(
             "rounds",

@@ -19,7 +19,7 @@ pub use advice::{Advice, advise};
 pub use net_journal::{NET_JOURNAL, read_net_journal};
 pub use spread::{Hop, Path, Untraceable, ValueStats};
 
-/// The messages between servers in one run. As in Maelstrom, services count as servers.
+/// The messages between servers in one run. As in Maelstrom, the servers are the nodes and the key-value services.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Traffic {
@@ -71,7 +71,7 @@ pub struct NodeCount {
     pub node: String,
     /// The number of messages that the node sent or received.
     pub messages: usize,
-    /// The mean of `messages` over all nodes.
+    /// For comparison, the mean of `messages` over all nodes of the cluster.
     pub mean: f64,
 }
 
@@ -154,7 +154,7 @@ fn is_dropped(row: &MessageRow) -> bool {
     row.received_us.is_none() && row.fate.is_some()
 }
 
-/// Returns the service that sends or receives a message.
+/// Returns the service that sends or receives a message, or `None` if no service is involved.
 fn service_name<'a>(table: &'a MessageTable, row: &MessageRow) -> Option<&'a str> {
     table
         .ends(row)

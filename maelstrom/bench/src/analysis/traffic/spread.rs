@@ -1,4 +1,4 @@
-//! Measures how the clients' values spread from node to node.
+//! Measures how the values that clients add to a set spread from node to node.
 
 use foldhash::{HashMap, HashSet};
 use serde::Serialize;
@@ -39,7 +39,7 @@ pub struct ValueStats {
     pub resent: usize,
     /// The number of links over which values arrived. Each direction between two nodes is a link.
     pub links: usize,
-    /// The number of links in a spanning tree of the cluster.
+    /// The number of links in a spanning tree of the cluster, again counting both directions.
     pub tree_links: usize,
     /// The path of the value that took longest to reach its last node.
     pub slowest: Option<Path>,
@@ -51,8 +51,9 @@ pub struct ValueStats {
     pub(super) costs: Costs,
 }
 
-/// The delivered messages, broken down by purpose. A message with several values is split evenly among them. A reply to
-/// a wasted message counts toward the same category as that message. Replies to useful messages are counted separately.
+/// The delivered messages, broken down by purpose. A message with `n` values adds `1 / n` to the category of each
+/// value. A message is useful if its values are new to the receiver, and wasted otherwise. A reply to a wasted message
+/// counts toward the same category as that message. Replies to useful messages are counted separately.
 #[derive(Debug, Default)]
 pub(super) struct Costs {
     /// Messages with values that were new to the receiver.
@@ -118,7 +119,7 @@ struct Receipt<'a> {
     message: Option<&'a MessageRow>,
 }
 
-/// The first receipt of each value at each node.
+/// The first receipt of each value at each node, keyed by node and value.
 type Receipts<'a> = HashMap<(usize, i64), Receipt<'a>>;
 
 impl ValueStats {
@@ -248,8 +249,8 @@ impl ValueStats {
 }
 
 impl Costs {
-    /// Attributes an equal share of the replies to every other message, because many replies do not identify their
-    /// request.
+    /// Spreads the empty replies evenly over the remaining messages. An exact attribution is not possible, because many
+    /// replies do not identify their request.
     fn distribute_replies(&mut self, replies: f64) {
         let requests = self.useful + self.duplicates + self.resent + self.empty;
         let per_request = replies / requests.max(1.0);

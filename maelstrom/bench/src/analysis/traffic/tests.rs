@@ -1,4 +1,5 @@
-//! Tests on small clusters whose messages are known exactly.
+//! Tests the traffic statistics and the resulting advice on small synthetic runs. Advice names a step of the workload's
+//! lesson, such as `star` (use a star topology) or `rounds` (piggyback acknowledgements).
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -260,6 +261,7 @@ fn star_with_duplicate_values_gets_no_star_advice() {
 
 #[test]
 fn omitted_zero_does_not_count_as_lost() {
+    // Go's `omitempty` leaves the value 0 out of a message.
     let body = |value| match value {
         0 => json!({ "type": "gossip" }),
         _ => gossip_body(value),

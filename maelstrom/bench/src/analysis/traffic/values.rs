@@ -9,9 +9,9 @@ use super::spread::Untraceable;
 use crate::trace::MessageTable;
 use crate::values::{Sightings, ValueFields};
 
-/// The minimum fraction of sightings that must be explained by a recorded message. A sighting is a value that a node
-/// returned in a read but did not get from a client. If fewer are explained, the nodes must also be sending values in
-/// another form, such as ranges.
+/// A sighting is a value that a node returned in a read but did not get from a client. At least this fraction of the
+/// sightings must be explained by a recorded message that delivered the value to the node. If fewer are explained, the
+/// nodes must also be sending values in another form, such as ranges.
 const EXPLAINED_FRACTION_MIN: f64 = 0.99;
 
 /// The node that received a value from a client, and the arrival time.

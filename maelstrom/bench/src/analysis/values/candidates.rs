@@ -1,4 +1,7 @@
-//! Lists the candidate values in a message, each with the path of its field.
+//! Lists the candidate values in a message: the numbers, strings or key-value pairs that might have come from a client.
+//! Each candidate comes with the path of its field.
+//!
+//! In a path, `.name` is a field of an object, `[]` is any element of a list, and `{}` is any key of an object.
 
 use serde_json::Value as Json;
 
@@ -41,7 +44,8 @@ impl ValueFields<'_> {
                     if is_set {
                         visit(&format!("{path}{{}}"), name);
                     }
-                    // If a map's keys are values or node names, all its entries count as one field.
+                    // If a map's keys are client values or node names, replace them with `*` in the path, so that all
+                    // entries of the map count as one field.
                     let is_key = self.client_values.contains_key(name)
                         || self.table.endpoints.contains(name);
                     let segment = if is_key { "*" } else { name };

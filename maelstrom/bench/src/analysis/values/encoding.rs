@@ -1,4 +1,5 @@
-//! Encodes values as strings, so that they compare equal wherever they occur in a message.
+//! Encodes set elements and key-value entries as strings, so that a value from a client can be recognized anywhere in a
+//! message.
 
 use serde_json::Value as Json;
 
@@ -20,8 +21,8 @@ pub fn element(value: &Value) -> Option<String> {
     scalar_text(&value.to_plain_json())
 }
 
-/// Converts a number or a string to text. The two are not distinguished, because they look the same as JSON object
-/// keys.
+/// Converts a number or a string to text. The number `7` and the string `"7"` give the same text, because a number
+/// becomes a string when it is used as the key of a JSON object.
 pub(super) fn scalar_text(value: &Json) -> Option<String> {
     let mut text = String::new();
     append_text(value, &mut text).then_some(text)

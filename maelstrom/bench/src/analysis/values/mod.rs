@@ -7,6 +7,9 @@
 //!
 //! Explanations use all trusted fields, because they must not overlook a message. Traffic counts must not include false
 //! positives, so module [`reads`] keeps only the fields that are confirmed by client reads.
+//!
+//! To **trace** a value is to record all of its occurrences in the messages between servers. Besides the values that
+//! the caller requests, a few other client values are traced in order to test the fields.
 
 mod candidates;
 mod encoding;
@@ -25,14 +28,16 @@ use requests::{Origins, client_values};
 /// The number of messages per message type that are sampled to inspect the contents of a field.
 const SAMPLED_MESSAGES: usize = 40;
 
-/// The number of extra values to trace, in case the requested values do not reveal which fields hold values.
+/// The number of extra client values that are used to discover candidate fields, in case the requested values do not
+/// reveal them.
 const REFERENCE_VALUES: usize = 6;
 
 /// The number of values that are traced in a set workload in order to find all value fields. With this sample size, a
 /// field that carries 5% of the values is found with a probability of 96%.
 const SET_SAMPLE_SIZE: usize = 64;
 
-/// The maximum number of sampled values to trace in order to test the fields.
+/// The maximum number of probes. A probe is a value that is sampled from a candidate field, and traced to test whether
+/// that field can be trusted.
 const PROBES_MAX: usize = 24;
 
 /// The kind of value to trace through the messages.
@@ -234,7 +239,8 @@ impl<'a> ValueFields<'a> {
         (probes, refuted_fields)
     }
 
-    /// Finds a trusted field that is refuted because a node used it to send a value before receiving that value.
+    /// Finds a field that must be removed from `trusted_fields`, because a node sent a value in that field before it
+    /// had received the value.
     fn find_refuted_field(&self) -> Option<Field> {
         let rows = &self.table.rows;
         for text in self.occurrences.keys() {

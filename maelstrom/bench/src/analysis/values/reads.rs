@@ -1,8 +1,10 @@
 //! Uses the clients' reads of a set to confirm which fields carry values.
 //!
-//! A counter field can be mistaken for a value field if the counter stays below the values that clients have sent. But
-//! if a read on one node returns a value that was added on another node, some message must have delivered that value.
-//! Such a read is called a **sighting**. A field is confirmed if it accounts for sightings.
+//! A field that holds a counter can be mistaken for a field that carries set values, if every count happens to equal a
+//! value that clients have sent. Reads tell the two apart. If a read on one node returns a value that was added on
+//! another node, some message must have delivered that value. Such a read is called a **sighting**. A field accounts
+//! for a sighting if it delivered the value to the node before the read. A field is confirmed if it is needed to
+//! account for the sightings.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +29,7 @@ pub(in crate::analysis) fn is_reply(table: &MessageTable, row: &MessageRow) -> b
 }
 
 impl ValueFields<'_> {
-    /// Returns the sightings in the rows before `end`.
+    /// Returns the sightings in the first `end` rows of the message table.
     pub(in crate::analysis) fn sightings(&self, end: usize) -> Sightings {
         let table = self.table;
         let mut sightings = Sightings::new();
@@ -89,9 +91,10 @@ impl ValueFields<'_> {
                 }
             }
         }
-        // Anti-entropy delivers nothing new unless messages are lost, so its field may account for no sighting. Such a
-        // field is still confirmed if it eventually holds most of the values, which is not true of a list of counters.
-        // Replies are excluded, because they list values only to acknowledge them.
+        // Anti-entropy (periodically resending known values) delivers new values only after a message loss, so a field
+        // that is used for it may account for no sighting. Such a field is still confirmed if it eventually holds most
+        // of the values, which is not true of a list of counters. Replies are excluded, because they list values only
+        // to acknowledge them.
         let mut confirmed_fields: BTreeSet<Field> = values_by_field
             .into_iter()
             .filter(|(_, values)| 2 * values.len() > self.traced_values.len())

@@ -11,7 +11,7 @@ use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 /// The nodes that received a value from a client, each with the arrival time in microseconds.
 pub(in crate::analysis) type Origins = BTreeMap<usize, i64>;
 
-/// Returns the elements or entries that a request adds or sets.
+/// Returns the set elements that a request adds, or the key-value entries that it writes, encoded as strings.
 fn added_values(value_kind: ValueKind, request: &Operation) -> Vec<String> {
     let (f, value) = (&*request.f, &request.value);
     let written_entry = |micro_op: &Value| match micro_op.as_seq()? {
@@ -43,7 +43,8 @@ fn element_added_by_message(table: &MessageTable, row: &MessageRow) -> Option<St
     scalar_text(table.data(row).get(field)?)
 }
 
-/// Returns the values that clients sent in the rows before `end`, with the nodes that received them.
+/// Returns the values that clients sent in the first `end` rows of the message table, with the nodes that received
+/// them.
 pub(super) fn client_values(
     history: &History,
     table: &MessageTable,

@@ -61,7 +61,8 @@ fn format_value(value: &Option<Value>) -> String {
     value.as_ref().unwrap_or(&Value::Nil).words()
 }
 
-/// Returns the reason why `first` precedes `second`, as a clause and as a short label.
+/// Returns the reason why `first` precedes `second`, as a clause and as a short label. `first` and `second` are the
+/// names of the transactions, such as `T1`.
 fn describe_dependency(dependency: &Dependency, first: &str, second: &str) -> [String; 2] {
     let [key, version, next] =
         [&dependency.key, &dependency.version, &dependency.next].map(format_value);
@@ -103,7 +104,8 @@ fn fractured_read_writer(dependencies: &[Dependency]) -> Option<usize> {
 }
 
 impl<'a> Cycle<'a> {
-    /// Returns the two halves of the headline: what is wrong, and why. `reasons` has one clause per dependency.
+    /// Returns the two halves of the headline: what is wrong, and why. The first half is called the claim. `reasons`
+    /// has one clause per dependency.
     fn headline_parts(&self, records: &Records<'_>, reasons: &[String]) -> (String, String) {
         let (count, dependencies) = (self.operations.len(), self.dependencies);
         let count_word = ["Two", "Three", "Four", "Five", "Six"][count - 2];
@@ -209,8 +211,9 @@ impl<'a> Cycle<'a> {
         }
     }
 
-    /// Returns the missed writes if the cycle is a stale read or write skew. In any other cycle, missing a write is not
-    /// an error in itself, so the reason for the miss would not explain the anomaly.
+    /// Returns the writes that a transaction did not see, if the cycle is a stale read or write skew. Returns an empty
+    /// list for any other cycle. There, not seeing a write is not an error in itself, so finding out why would not
+    /// explain the anomaly.
     fn missed_writes(&self) -> Vec<Symptom<'a>> {
         let ([first, second], [a, b]) = (self.dependencies, &self.operations[..]) else {
             return Vec::new();

@@ -12,13 +12,15 @@ use crate::explanation::phrases::{KeyAccess, excerpt};
 use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 
-/// The maximum number of keys, and of lists per key, to examine when looking for the clearest example.
+/// The maximum number of keys, and of lists per key, to examine when looking for the clearest example of the anomaly.
 const KEYS_MAX: usize = 8;
 const LISTS_MAX: usize = 60;
 
 /// The maximum number of transactions to show when several overwrote the same version.
 const UPDATES_MAX: usize = 3;
 
+/// Returns one example for each key whose reads disagree about the order. If there are none, returns at most one
+/// example of transactions that overwrote the same version.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let contradictions = &records.contradictions;
     let with_flaw = |flaw: Flaw| {

@@ -10,16 +10,18 @@ use crate::explanation::{EVENTS_MAX, Shape, Tone};
 use crate::history::{Kind, Operation};
 use crate::text::shortened;
 
-/// The maximum length of a claim, in characters.
+/// The maximum length of a claim, in characters. The claim is the first half of the explanation's headline, and states
+/// what is wrong.
 const CLAIM_CHARS_MAX: usize = 220;
 
 /// The maximum length of a value in a claim, in characters.
 const VALUE_CHARS_MAX: usize = 80;
 
-/// The maximum number of operations shown for a contradiction. The remaining events are reserved for the cause.
+/// The maximum number of operations shown for a contradiction. Each operation takes up one of the explanation's
+/// `EVENTS_MAX` events, and the remaining events are reserved for the cause.
 const OPERATIONS_MAX: usize = EVENTS_MAX - 2;
 
-/// Describes the first contradiction by listing its operations.
+/// Describes the first contradiction that the checker reported, by listing its operations.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {
     let contradiction = records.contradictions.first()?;
     let entries = records.operations(&contradiction.operations);
@@ -94,7 +96,7 @@ fn failed_write_symptom(operation: &Operation) -> Option<Symptom<'_>> {
         })
 }
 
-/// Returns a draft with the first operations and faults of a run, regardless of the verdict.
+/// Returns a draft explanation with the first operations and faults of a run, regardless of the verdict.
 pub(in crate::analysis::explanation) fn first_operations<'a>(
     records: &'a Records<'a>,
 ) -> Draft<'a> {
@@ -284,7 +286,8 @@ mod tests {
             headline(1_800_000_000_010, 20),
             "n0 and n1 both handed out the id 1800000000030: the ids are timestamps in milliseconds."
         );
-        // A counter can keep pace with a clock.
+        // These IDs are not timestamps. The first series keeps pace with the clock but is too small to be a date. The
+        // second series looks like a date but grows more slowly than the clock.
         assert!(!headline(5010, 20).contains("timestamps"));
         assert!(!headline(1_800_000_000_010, 1).contains("timestamps"));
     }

@@ -1,4 +1,8 @@
-//! Finds lost, duplicated or reordered messages in a Kafka-style log, and shows them in a grid by offset.
+//! Finds lost, duplicated or reordered messages in a Kafka-style log, and shows them in a grid. The grid is a picture
+//! with a row for each operation and a column for each offset.
+//!
+//! A view (`LogView`) holds the messages of one key that one operation sent or polled. The proof of an anomaly is the
+//! list of operations that the checker cites for it.
 
 pub(super) mod view;
 
@@ -24,7 +28,7 @@ const OPERATIONS_MAX: usize = 6;
 /// The checker's name for an offset that holds several messages.
 const INCONSISTENT_OFFSETS: &str = "inconsistent-offsets";
 
-/// The anomalies that an incorrect poll is enough to cause.
+/// The anomalies that can be caused by an incorrect poll alone, even if the stored log is correct.
 const POLL_ANOMALIES: [&str; 7] = [
     "lost-write",
     "unreached",
@@ -38,6 +42,8 @@ const POLL_ANOMALIES: [&str; 7] = [
 /// The maximum number of duplicate offsets to examine when looking for the clearest explanation.
 const DUPLICATE_OFFSETS_MAX: usize = 8;
 
+/// Returns examples of the log's anomalies: the most important anomaly as a grid, followed by pairs of sends that were
+/// assigned the same offset.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut contradictions = records.contradictions.iter();
     let inconsistency =
@@ -61,8 +67,8 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let duplicates = duplicates.take(DUPLICATE_OFFSETS_MAX);
     let collision_examples =
         duplicates.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
-    // Put the example with the grid first. The first example is the one that is shown if no cause is found, and in that
-    // case a grid is more informative.
+    // If no cause is found, the caller shows the first example in the list. A grid is then more informative than a pair
+    // of colliding sends, so the grid goes first.
     find_all(records)
         .take(1)
         .chain(collision_examples)
@@ -106,7 +112,7 @@ fn describe_same_offset<'a>(
     }
 }
 
-/// Describes each anomaly of a log, most important first.
+/// Describes each anomaly of a log with a grid, most important first.
 pub(super) fn find_all<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     let is_log = records.results.workload_as::<LogAnalysis>().is_some();
     let contradictions = records.contradictions.iter().filter(move |_| is_log);
@@ -234,7 +240,8 @@ impl<'a> AffectedMessages<'a> {
                     .iter()
                     .any(|offset| view.poll_spans_offset(*offset))
         };
-        // If no poll reached the message, also include the poll with the highest offset, to show where polls stop.
+        // The anomaly `unseen` means that no poll reached the message. In that case, also include the poll with the
+        // highest offset, to show where polls stop.
         let polls = views.iter();
         let polls = polls.filter(|view| !view.is_send && self.contradiction.anomaly == "unseen");
         let furthest_poll = polls.max_by_key(|view| view.offset_range().1);

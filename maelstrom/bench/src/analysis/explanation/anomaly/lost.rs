@@ -12,6 +12,7 @@ use crate::history::Operation;
 /// The maximum number of lost values to examine when looking for the clearest cause.
 const LOST_VALUES_MAX: usize = 8;
 
+/// Returns examples of lost values. Each example pairs a value with one read that lacks it.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<SetAnalysis>() else {
         return Vec::new();
@@ -19,8 +20,9 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let mut examples = Vec::new();
     for lost in analysis.lost_elements.iter().take(LOST_VALUES_MAX) {
         let set_reads = records.recent_set_reads(&lost.element);
-        // Make an example for each node whose last read lacks the value. Try all such nodes, because the intended
-        // receiver of a dropped message yields a better explanation than the nodes downstream of that receiver.
+        // Make an example for each node whose last read lacks the value. All such nodes are needed because some yield
+        // better explanations than others. If a message was dropped, its intended receiver is a better example than the
+        // nodes that would have gotten the value from that receiver.
         let mut seen_nodes = BTreeSet::new();
         let last_reads = set_reads
             .iter()

@@ -23,13 +23,13 @@ use crate::history::Operation;
 pub(super) struct Anomaly<'a> {
     /// The checker's name for the anomaly, such as `lost`.
     pub name: String,
-    /// The first half of the headline, which states what is wrong. It has no final period.
+    /// The first half of the explanation's headline, which states what is wrong. It has no final period.
     pub claim: String,
     /// Details of the contradiction, which form the second half of the headline if no cause is found.
     pub detail: Option<String>,
-    /// The contradicting operations.
+    /// The explanation under construction. So far, it holds the contradicting operations.
     pub draft: Draft<'a>,
-    /// The symptoms that the detectors should explain.
+    /// The symptoms that the detectors in module `detect` should explain.
     pub symptoms: Vec<Symptom<'a>>,
 }
 
@@ -64,7 +64,7 @@ pub(super) enum Symptom<'a> {
     DuplicateId([&'a Operation; 2]),
     /// A node lost state between its replies to these two operations.
     LostState([&'a Operation; 2]),
-    /// Two orders together exceeded the stock.
+    /// Two purchase orders together exceeded a product's stock.
     Oversold([&'a Operation; 2]),
     /// A poll lacks the message of an earlier send. Polls are allowed to lag, so a replication message that merely
     /// arrived late does not explain this symptom.

@@ -9,13 +9,14 @@ use crate::explanation::records::{Records, format_duration};
 use crate::explanation::{Shape, Tone};
 use crate::history::{Kind, Operation};
 
-/// The maximum number of writes that are checked for a cause. It also limits the writes that are shown if no pattern
-/// matches.
+/// The maximum number of recent writes that are examined for a faulty compare-and-set. It also limits the writes that
+/// are shown if the violation matches no known `Pattern`.
 const OPERATIONS_MAX: usize = 6;
 
 /// The maximum number of keys to examine when looking for the clearest explanation.
 const KEYS_MAX: usize = 6;
 
+/// Returns one example for each key that is not linearizable. The examples with the fewest events come first.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let stale_reads = records
         .contradictions
@@ -38,7 +39,7 @@ struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    /// Returns the history index of the successful completion.
+    /// Returns the history index of the completion, or `None` if the operation did not succeed.
     fn completion_index(&self) -> Option<usize> {
         self.ok_completion.map(|ok_completion| ok_completion.index)
     }
@@ -60,7 +61,8 @@ struct Register<'a> {
     proof: &'a [usize],
 }
 
-/// A recognized kind of violation, with the operations that contradict the non-linearizable operation.
+/// A recognized kind of violation, with the operations that contradict the non-linearizable operation. `claim` is the
+/// text that states what is wrong.
 #[derive(Default)]
 struct Pattern<'r, 'a> {
     claim: String,

@@ -1,4 +1,4 @@
-//! Finds orders that were accepted although the product was out of stock.
+//! Finds purchase orders that were accepted although the product was out of stock.
 
 use super::{Anomaly, Symptom};
 use crate::explanation::Tone;
@@ -7,7 +7,7 @@ use crate::explanation::records::Records;
 use crate::history::Operation;
 use crate::workload::OrdersAnalysis;
 
-/// The maximum number of restocks and orders that are shown. The most recent ones are kept.
+/// The maximum number of stock movements (restocks and orders) that are shown. The most recent ones are kept.
 const MOVEMENTS_MAX: usize = 8;
 
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Option<Anomaly<'a>> {

@@ -13,6 +13,7 @@ const ADDS_MAX: usize = 4;
 /// The maximum number of wrong reads to examine when looking for the clearest cause.
 const READS_MAX: usize = 5;
 
+/// Returns one example of the anomaly for each wrong final read, up to `READS_MAX`.
 pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();

@@ -1,5 +1,9 @@
-//! Detects why a counter is wrong. A cause must move the sum in the direction of the error: a lost addition cannot
-//! raise the sum. A cause that involves messages between nodes must explain the exact value of the wrong read.
+//! Detects why a counter is wrong. A cause must move the sum in the direction of the error: losing a positive addition
+//! cannot explain a sum that is too high. A cause that involves messages between nodes must explain the exact value of
+//! the wrong read.
+//!
+//! The error is the value of the wrong read minus the sum of the acknowledged additions. A service is one of
+//! Maelstrom's key-value stores, and an access is a read or write of a key in a service.
 
 use std::collections::BTreeMap;
 
@@ -24,6 +28,7 @@ struct WrongCount<'a> {
     adds: Vec<&'a Operation>,
 }
 
+/// Runs each detector on a wrong read. A detector that finds no cause contributes `None`.
 pub(super) fn causes(records: &Records<'_>, read: &Operation) -> Vec<Option<Cause>> {
     let Some(analysis) = records.results.workload_as::<CounterAnalysis>() else {
         return Vec::new();
@@ -86,6 +91,7 @@ impl WrongCount<'_> {
         amount.signum() == -self.error.signum()
     }
 
+    /// Returns the sum of the additions that clients sent to the node of the wrong read.
     fn own_sum(&self) -> i128 {
         let own_adds = self
             .adds
@@ -94,8 +100,9 @@ impl WrongCount<'_> {
         own_adds.map(|add| amount(add)).sum()
     }
 
-    /// Returns whether an overwrite undid an addition. A node may legitimately overwrite its own sum, so two writes by
-    /// the same node qualify only if each write equals the previously read value plus a single addition.
+    /// Returns whether an overwrite undid an addition. A node may legitimately overwrite its own sum. If both writes
+    /// come from the same node, the overwrite therefore counts only if each write equals the previously read value plus
+    /// a single addition.
     fn loses_add(&self, overwrite: &Overwrite<'_>) -> bool {
         let change = |read: Option<&Access>, write: &Access| {
             Some(numeric_value(write)? - numeric_value(read?)?)
@@ -120,8 +127,8 @@ impl WrongCount<'_> {
                     && is_add(Some(overwrite.read), overwrite.write))
     }
 
-    /// Returns whether the written value could be a count. Nodes also write random values to seq-kv to force a fresh
-    /// read.
+    /// Returns whether the written value could be a count. Not every write is a count, because nodes also write random
+    /// values to seq-kv to force a fresh read.
     fn may_hold_count(&self, write: &Access) -> bool {
         let max_count: i128 = self.adds.iter().map(|add| amount(add).abs()).sum();
         scalars(&write.value).any(|value| {
@@ -203,7 +210,8 @@ impl WrongCount<'_> {
             self.records.table.ends(message),
             to_history_time(message.sent_us),
         );
-        // Message times are whole microseconds, and a node may send a message in the same microsecond as the request.
+        // Message times are whole microseconds, and a node may send a message in the same microsecond as the client's
+        // request, so compare whole microseconds and accept equal times.
         self.adds.iter().copied().filter(move |add| {
             amount(add) == value
                 && add.time.as_micros() <= sent_at.as_micros()
@@ -283,9 +291,9 @@ impl WrongCount<'_> {
                     second,
                 });
             }
-            // Check that the sender delivered this amount more often than its clients added the amount. The sum of a
-            // batch matches no single addition, so a repeated batch is blamed only if the acknowledgement of its first
-            // copy was dropped.
+            // Check that the sender delivered this amount more often than its clients added the amount. A message may
+            // also carry a batch of additions. The sum of a batch matches no single addition, so a repeated batch is
+            // blamed only if the acknowledgement of its first copy was dropped.
             let add_count = self.adds_before(message, amount).count();
             let earlier_rows = arrived_deltas[..position]
                 .iter()

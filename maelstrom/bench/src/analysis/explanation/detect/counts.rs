@@ -1,4 +1,4 @@
-//! Parses the counts that nodes send each other: either a single sum, or one count per node.
+//! Parses the counts that the nodes of a counter workload send each other: either a single sum, or one count per node.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,14 @@ pub(super) struct Format {
     /// The name of the field that holds the counts. If decrements are counted separately, a second name follows for
     /// their field.
     fields: Vec<String>,
-    /// The position of a count in its entry, if entries are arrays such as `[version, count]`.
+    /// The position of a count in its entry, if entries are arrays such as `[version, count]`. `None` if each entry is
+    /// a plain number.
     column: Option<usize>,
     /// Whether there is a count per node rather than a single sum.
     pub is_per_node: bool,
 }
 
-/// Counts, keyed by `(is_decrement, node)`.
+/// Counts, keyed by `(is_decrement, node)`. For a single sum, the node name is empty.
 pub(super) type Counts = BTreeMap<(bool, String), i128>;
 
 /// Returns the increments minus the decrements.

@@ -1,4 +1,7 @@
 //! Reconstructs how a node handled an operation: where it forwarded the request, and which servers it waited for.
+//!
+//! A server is a node or a key-value service. A row is the index of a message in the message table. An `Execution`
+//! records on which node and when an operation was executed.
 
 use serde_json::Value as Json;
 
@@ -8,8 +11,8 @@ use crate::explanation::records::{Records, to_history_time};
 use crate::history::Operation;
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// Detects a node that forwarded `value` and then returned a definite error for the operation that wrote it. The
-/// forwarded message must have arrived, and must not have been answered with an error.
+/// Detects a node that forwarded `value` to another server, and then told the client that the write of `value` had
+/// definitely failed. The forwarded message must have arrived, and must not have been answered with an error.
 pub(super) fn detect_premature_error(
     records: &Records<'_>,
     operation: &Operation,

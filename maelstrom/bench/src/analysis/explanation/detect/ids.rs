@@ -71,12 +71,13 @@ pub(super) fn detect_rounding(records: &Records<'_>, duplicate: &Operation) -> O
         !id.is_integer()
             || as_large_number(id).is_some_and(|double| id.words() == double.to_string())
     };
-    // A single large ID may be a constant.
+    // Require several distinct large IDs. A single one may be a constant that only happens to look rounded.
     (ids.len() > 1 && ids.iter().all(is_double)).then_some(Cause::RoundedIds)
 }
 
-/// Checks whether one node generated both IDs and was killed in between. It does not matter whether the node consulted
-/// other servers after the restart, since it evidently did not recover enough state.
+/// Checks whether one node handled both `operations`, which returned the same ID, and was killed in between. It does
+/// not matter whether the node consulted other servers after the restart, since it evidently did not recover enough
+/// state.
 pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2]) -> Option<Cause> {
     let [first, second] = operations.map(|operation| match last_hop(records, operation) {
         Some(execution) => Some(execution.node),
@@ -91,7 +92,7 @@ pub(super) fn detect_restart(records: &Records<'_>, operations: [&Operation; 2])
     Some(Cause::Killed { kill, node })
 }
 
-/// Checks whether the two nodes started with the same sequence of IDs.
+/// Checks whether the nodes of the two operations started with the same sequence of IDs.
 pub(super) fn detect_same_sequence(
     records: &Records<'_>,
     operations: [&Operation; 2],

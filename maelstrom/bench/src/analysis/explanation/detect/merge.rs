@@ -1,7 +1,8 @@
 //! Finds the first message that a counter node merged incorrectly.
 //!
-//! A node's merge rule is not visible in its messages. This module therefore replays the recorded messages under each
-//! common rule, and accepts a rule only if it explains the value of every read in the run.
+//! A node merges a received count into its own by some rule, such as taking the maximum. That rule is not visible in
+//! the messages. This module therefore replays the recorded messages under each common rule, and accepts a rule only if
+//! it explains the value of every read in the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,26 +14,29 @@ use crate::explanation::records::Records;
 use crate::history::{Kind, Operation};
 use crate::trace::{EndpointRole, MessageTable, role};
 
-/// The number of messages to search for count fields, and the maximum number of message formats to try.
+/// The number of messages to search for fields that hold counts.
 const SAMPLED_MESSAGES: usize = 40;
+/// The maximum number of message formats to try. A format specifies which fields of a message hold the counts.
 const FORMATS_MAX: usize = 12;
 
-/// The number of recent sender states to compare with a message. A message may reflect an earlier state, because it is
-/// recorded shortly after the sender created it.
+/// The number of the sender's most recent states that are searched for the count in a message. The latest state is not
+/// enough, because the sender's count may change between the creation of a message and its recording.
 const SEARCHED_STATES_MAX: usize = 4;
 
 /// A field is assumed to hold the sender's sum if fewer than 1 in `MESSAGES_PER_MISMATCH` messages have a different
 /// value in that field.
 const MESSAGES_PER_MISMATCH: usize = 10;
 
-/// Finds the first merge that left a node with a wrong count.
+/// Finds the first merge that left a node with a wrong count. Returns `None` if no rule explains the run, or if the
+/// rules that do explain it disagree about that merge.
 pub(super) fn find(records: &Records<'_>) -> Option<Merge> {
     let trace = CounterTrace::new(records);
     let mut merges: Vec<Merge> = Vec::new();
     for format in trace.candidate_formats() {
         for rule in [MergeRule::Max, MergeRule::Add, MergeRule::Replace] {
             for keeps_own_entry in [false, true] {
-                // With a single sum, there is no per-node entry that a node could keep.
+                // `keeps_own_entry` means that a node ignores received values for its own entry. It applies only to
+                // formats with one entry per node.
                 if !keeps_own_entry || format.is_per_node {
                     merges.extend(replay_with_rule(&trace, &format, rule, keeps_own_entry));
                 }
@@ -90,6 +94,7 @@ struct CounterTrace<'a> {
     reads: Vec<Read>,
     /// The additions of each node, in order of arrival.
     adds: BTreeMap<usize, Vec<(&'a Operation, i128)>>,
+    /// The fields of each message between nodes, keyed by its row in the message table.
     bodies: BTreeMap<usize, Map<String, Json>>,
 }
 
@@ -271,7 +276,8 @@ fn replay_with_rule(
         let mut values = states[first.saturating_sub(1)..end].iter();
         values.any(|state| sum(&state.counts) == read.value) || first == 0 && read.value == 0
     };
-    // Reject messages that carry deltas. The first few deltas look like sums, but later deltas do not.
+    // Reject this format if the messages carry individual additions (deltas) rather than sums. A node's first delta
+    // equals its sum, but later deltas count as mismatches.
     let are_sums = mismatch_count * MESSAGES_PER_MISMATCH < message_count;
     wrong_merge.filter(|_| are_sums && trace.reads.iter().all(is_explained))
 }

@@ -17,11 +17,12 @@ use super::records::Records;
 use crate::net::Fate;
 use crate::values::{ValueFields, ValueKind, element};
 
-/// The maximum number of dropped messages, and of faults, that are tested one by one in replays. Shrunk runs typically
-/// stay within this limit.
+/// The maximum number of dropped messages, and of faults, that are tested one by one in replays. A run that has been
+/// shrunk to a minimal failing case typically stays within this limit.
 const REPLAY_CANDIDATES_MAX: usize = 2;
 
-/// Returns the possible causes, most specific first, each with the index of the example that it explains.
+/// Returns the possible causes, most specific first, each with the index of the example that it explains. `examples`
+/// are instances of the run's anomaly, and must not be empty.
 pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Cause, usize)> {
     let symptoms = examples.iter().flat_map(|example| &example.symptoms);
     let missing_elements = symptoms.filter_map(|symptom| match symptom {
@@ -29,7 +30,8 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
         _ => None,
     });
     let missing_elements: Vec<String> = missing_elements.collect();
-    // Computing `fields` or `merge` requires a pass over all messages, so do it once for all examples.
+    // Find the message fields that carry set elements (`fields`) and the first wrong merge of a counter (`merge`). Each
+    // search is a pass over all messages, so it runs once for all examples.
     let find_fields = || {
         ValueFields::learn(
             records.history,
@@ -67,7 +69,7 @@ pub(super) fn causes(records: &Records<'_>, examples: &[Anomaly<'_>]) -> Vec<(Ca
     causes
 }
 
-/// Runs the detectors for one symptom.
+/// Runs the detectors for one symptom. A detector that finds no cause contributes `None`.
 fn run_detectors(
     records: &Records<'_>,
     symptom: &Symptom<'_>,
@@ -142,8 +144,9 @@ fn run_detectors(
     }
 }
 
-/// Returns the dropped messages and faults that are worth testing by replay. If the run has many faults, only the
-/// faults that were active during the anomaly are considered.
+/// Returns the dropped messages and faults that are worth testing by replay. If the run has more than
+/// `REPLAY_CANDIDATES_MAX` faults, only those that were active during the anomaly are considered. If the drops or the
+/// faults still exceed that limit, none of that kind are returned.
 fn replay_candidates(
     records: &Records<'_>,
     anomaly: &Anomaly<'_>,

@@ -1,5 +1,5 @@
-//! Detects polls that start at the wrong offset, skip an offset, or are out of order. The requested offsets appear only
-//! in the messages, not in the history.
+//! Detects polls of a Kafka-style log that start at the wrong offset, skip an offset, or are out of order. The
+//! requested offsets appear only in the clients' request messages, not in the history.
 
 use std::collections::BTreeSet;
 
@@ -8,8 +8,8 @@ use crate::explanation::anomaly::{LogView, keys};
 use crate::explanation::cause::{Cause, PollOrder, PollStart};
 use crate::explanation::records::Records;
 
-/// The minimum number of skipped messages needed to conclude that a node always skips the requested offset. A single
-/// message may simply have been lost.
+/// The minimum number of skipped log entries needed to conclude that a node always skips the requested offset. A single
+/// entry may simply have been lost.
 const SKIPPED_MIN: usize = 2;
 
 /// The maximum number of keys whose polls are compared. Each key requires a pass over the history.
@@ -40,7 +40,8 @@ pub(super) fn causes(records: &Records<'_>, key: &Value, proof: &[usize]) -> Vec
                 send: send.operation.index,
             });
         }
-        // An earlier poll shows that the node had the message, unless the node has been killed since.
+        // If an earlier poll on this node returned the skipped message, the node had the message and started at the
+        // wrong offset. That does not follow if the node has been killed since, because it may have lost the message.
         let earlier_poll = polls.iter().rfind(|other| {
             other.operation.index < poll_invocation_index
                 && records.node(other.operation) == node
@@ -134,7 +135,8 @@ fn detect_out_of_order_poll(polls: &[&LogView<'_>], proof: &[usize]) -> Option<C
 }
 
 /// Finds a gap in a poll at an offset whose send was still in progress. Reports the gap only if every gap in the key's
-/// polls is at an in-flight send. Otherwise another bug may have skipped that offset by chance.
+/// polls is at an in-flight send. If there are other gaps, a different bug is skipping offsets, and may have hit the
+/// in-flight send by chance.
 fn detect_skipped_in_flight_send(
     records: &Records<'_>,
     sends: &[&LogView<'_>],

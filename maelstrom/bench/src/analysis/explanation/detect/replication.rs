@@ -1,8 +1,8 @@
 //! Detects why an operation did not see the effect of another operation.
 //!
 //! The node that a client contacted may only have forwarded the request, so every detector here starts from the node
-//! that executed the operation. If that node consulted other servers, its local state proves nothing, and no cause is
-//! reported.
+//! that executed the operation. If that node consulted other servers, its reply need not reflect its local state, so
+//! the detectors that blame its local state report nothing.
 
 use super::handling::{last_hop, local_execution};
 use crate::edn::Value;
@@ -13,6 +13,8 @@ use crate::history::Operation;
 use crate::trace::{EndpointRole, role};
 use crate::values::{ValueFields, ValueKind, entry};
 
+/// Runs the detectors for a write that a later operation did not see. A detector that finds no cause contributes
+/// `None`.
 pub(super) fn causes(records: &Records<'_>, missed_write: MissedWrite<'_>) -> Vec<Option<Cause>> {
     let operations = [missed_write.first, missed_write.second];
     let mut causes = vec![
@@ -131,7 +133,8 @@ fn detect_no_messages(records: &Records<'_>, [first, second]: [&Operation; 2]) -
         .then_some(Cause::NoMessages)
 }
 
-/// Finds a late or dropped message with the new value, or a message that restored the old value.
+/// Finds a late or dropped message with the new value, or a message that restored the old value. `writer` tells where
+/// and when the write was executed, and `execution` does the same for the operation that missed the write.
 fn detect_update_in_transit(
     records: &Records<'_>,
     missed_write: MissedWrite<'_>,
@@ -179,7 +182,8 @@ fn detect_update_in_transit(
             execution: execution.clone(),
         });
     };
-    // Ignore a log or a batch that contains both values, since the values may be in the correct order there.
+    // Look for a later message that restored the old value. Ignore messages that contain both values, such as a log or
+    // a batch, since they may list the values in the correct order.
     let message = *rows_with_old_value.iter().rfind(|row| {
         arrival_time(row).is_some_and(|at| updated_at < at && at < execution.replied_at)
             && !rows_with_new_value.contains(row)

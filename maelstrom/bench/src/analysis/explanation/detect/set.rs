@@ -14,8 +14,9 @@ use crate::history::Kind;
 use crate::trace::{EndpointRole, MessageRow, MessageTable, role};
 use crate::values::{ValueFields, element};
 
-/// Returns whether `fields` accounts for every traced element in each node's last read. If not, elements also travel in
-/// a form that Eddy cannot parse, such as ranges, and the absence of a message proves nothing.
+/// Returns whether the messages explain how each node got the elements in its last read. `fields` identifies the
+/// message fields that carry elements, and only the elements that it traced are checked. If the result is `false`,
+/// elements also travel in a form that Eddy cannot parse, such as ranges, and the absence of a message proves nothing.
 pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) -> bool {
     let mut seen_nodes = BTreeSet::new();
     let reads = records
@@ -171,9 +172,9 @@ fn find_non_forwarding_neighbor(
     causes.min()
 }
 
-/// Finds a message that overwrote the node's set. Before that message, the node had returned or sent the element.
-/// Afterward, the node has only the message's elements and later client additions. A node that computed the union would
-/// still have its older elements too.
+/// Finds a received message whose set replaced the node's own set. Before that message, the node had returned or sent
+/// `element`. Afterward, the node has only the message's elements and later client additions. A node that computed the
+/// union would still have its older elements too.
 fn find_replacing_message(
     records: &Records<'_>,
     element: &Value,

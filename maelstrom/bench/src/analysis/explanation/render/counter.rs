@@ -1,4 +1,7 @@
-//! Renders the causes of a wrong sum that involve messages between nodes.
+//! Renders the causes of a wrong counter value that involve messages between nodes.
+//!
+//! Each `render_*` function returns the clause of the headline that states the cause. Most also add the evidence to the
+//! draft, which is the explanation under construction.
 
 use std::time::Duration;
 
@@ -7,7 +10,8 @@ use crate::explanation::cause::{Merge, MergeRule, Row};
 use crate::explanation::draft::Draft;
 use crate::explanation::records::to_history_time;
 
-/// The additions before a merge are shown only if there are at most this many.
+/// When a node merged two counts incorrectly, the additions behind those counts are shown only if there are at most
+/// this many.
 const ADDS_MAX: usize = 4;
 
 pub(super) fn render_wrong_merge(draft: &mut Draft<'_>, merge: &Merge) -> String {

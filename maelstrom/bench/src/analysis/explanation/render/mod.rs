@@ -1,4 +1,5 @@
-//! Renders a cause as text, events and marks in a picture. No other module contains the wording of causes.
+//! Renders the cause of an anomaly as three things: the second half of the explanation's headline, entries in its list
+//! of events, and shapes in its picture. No other module contains the wording of causes.
 
 mod counter;
 mod polls;

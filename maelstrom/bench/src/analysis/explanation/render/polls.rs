@@ -1,4 +1,7 @@
-//! Renders the causes that involve the polls of a log.
+//! Renders the causes that involve the polls of a Kafka-style log.
+//!
+//! Each `render_*` function returns the clause of the headline that states the cause. Most also add the evidence to the
+//! draft, which is the explanation under construction.
 
 use crate::explanation::cause::{PollOrder, PollStart};
 use crate::explanation::draft::Draft;

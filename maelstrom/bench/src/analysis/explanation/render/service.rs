@@ -1,4 +1,7 @@
 //! Renders the causes that involve reads and writes of the key-value services.
+//!
+//! Each `render_*` function returns the clause of the headline that states the cause. Most also add the evidence to the
+//! draft, which is the explanation under construction.
 
 use serde_json::Value as Json;
 
@@ -51,7 +54,8 @@ fn add_access<'a>(draft: &mut Draft<'a>, request: Row, tone: Tone) -> AccessSumm
     } else {
         (request, format!("{node} wrote {value} to {service}."))
     };
-    // Put the first node's lane above the service's lane, so that the arrows of two nodes do not cross.
+    // The picture has a lane for each node and service, in order of creation. Create the node's lane first. The
+    // service's lane then lies between the lanes of two nodes, so their arrows do not cross.
     draft.ensure_lane(node);
     draft.add_message(
         &table.rows[row],

@@ -10,8 +10,8 @@ use crate::explanation::{Record, Shape, Tone};
 /// The maximum number of messages that are shown from an element's path. The last ones are kept.
 const PATH_MESSAGES_MAX: usize = 3;
 
-/// Renders a cause of a missing element, and replaces the anomaly's claim with a more specific one. Returns `None` for
-/// any other kind of cause.
+/// Renders a cause of a missing element, and returns the second half of the headline. Also replaces the first half, the
+/// anomaly's claim, with a more specific one. Returns `None` for any other kind of cause.
 pub(super) fn render(
     anomaly: &mut Anomaly<'_>,
     missing: MissingElement<'_>,
@@ -159,7 +159,8 @@ fn mark_membership(draft: &mut Draft<'_>, event: usize, node: &str, tone: Tone, 
     draft.mark_on_lane(event, Shape::Span, tone, &format!("{verb} {value}"), node);
 }
 
-/// Adds the last few messages in `rows`, which all carry `value`, and marks their receivers. Returns the last event.
+/// Adds the last few messages in `rows`, which all carry `value`, and shows in the picture that each receiver has or
+/// should have the value. Returns the index of the last added event, or `None` if `rows` is empty.
 fn add_messages(draft: &mut Draft<'_>, rows: &[Row], value: &str) -> Option<usize> {
     let table = draft.records.table;
     let mut last_event = None;

@@ -7,9 +7,9 @@ use super::*;
 use crate::workload::GSet;
 
 /// Explains a run whose messages are given as lines of the form `MILLISECONDS FROM TO TYPE FIELDS`. A message arrives
-/// immediately, or is dropped if its line starts with `x`. The history has an entry every 10 ms, so the time of a
-/// client's request identifies its operation. A message of type `error` or `*_ok` replies to the oldest open request in
-/// the opposite direction.
+/// immediately, or is dropped if its line starts with `x`. The history has an entry every 10 ms, so a client's request
+/// at time `t` ms belongs to the operation at index `t / 10`. A message of type `error` or `*_ok` replies to the oldest
+/// open request in the opposite direction.
 pub(super) fn explain_with_messages(
     workload: &dyn Workload,
     history: &str,

@@ -58,6 +58,7 @@ fn explain_with_settings(
     explanation
 }
 
+/// A broadcast history in which value 8 is acknowledged during a partition, and is missing from n2's final read.
 pub(super) const LOST_VALUE_HISTORY: &str = "
     0 invoke broadcast 7
     0 info broadcast 7
@@ -72,6 +73,8 @@ pub(super) const LOST_VALUE_HISTORY: &str = "
     2 invoke read nil
     2 ok read []";
 
+/// The message log lines for the two broadcasts in `LOST_VALUE_HISTORY`. A send is logged as `[microseconds, id, from,
+/// to, operation, body]`, and its arrival as `[microseconds, id]`.
 const REQUESTS: [&str; 4] = [
     r#"[1000,1,"c5","n0",0,{"type":"broadcast","message":7}]"#,
     "[1000,1]",
@@ -127,7 +130,7 @@ fn lost_value_is_blamed_on_the_dropped_message() {
 
 #[test]
 fn unrelated_field_is_not_mistaken_for_the_value() {
-    // The field `waited` is 8 both before and after the value 8 is broadcast.
+    // The field `waited` is already 8 before the value 8 is broadcast, so that field cannot be carrying the value.
     let log = [
         REQUESTS[0],
         REQUESTS[1],

@@ -17,7 +17,8 @@ pub(super) struct Request<'a> {
 /// The mapping from a journal's clock and requests to those of a history.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Alignment {
-    /// The time at which the history began, on the journal's clock.
+    /// The time at which the history began, in microseconds on the journal's clock. `None` if there are no requests or
+    /// no operations to estimate it from.
     pub origin_us: Option<i64>,
     /// The index of the invocation that caused each request, keyed by message ID.
     pub operations: BTreeMap<u64, usize>,
@@ -46,8 +47,9 @@ impl Alignment {
         }
         let mut operations = BTreeMap::new();
         for requests in requests_by_client.values() {
-            // Match each client to the process that fits best. The correct process has an operation in progress
-            // whenever the client sends a request, and has usually just invoked that operation.
+            // The journal names clients, whereas the history numbers processes. Match each client to the process that
+            // fits best. The correct process has an operation in progress whenever the client sends a request, and has
+            // usually just invoked that operation.
             let match_cost = |spans: &&Vec<Span>| {
                 let (mut unmatched_count, mut delay_us) = (0, 0);
                 for request in requests {
@@ -93,8 +95,8 @@ fn spans_by_process(history: &History) -> BTreeMap<u64, Vec<Span>> {
 /// Returns the time on the journal's clock at which the history began.
 ///
 /// A request follows its invocation after a short delay. If each operation has exactly one request, the best estimate
-/// is therefore the smallest difference between a request's time and its invocation's time. Otherwise, only the first
-/// request can be matched to an invocation.
+/// is therefore the smallest difference between a request's time and its invocation's time. If the numbers of requests
+/// and operations differ, the estimate uses only the first request and the first invocation.
 fn estimate_origin_us(
     requests: &[Request<'_>],
     processes: &BTreeMap<u64, Vec<Span>>,

@@ -210,7 +210,8 @@ impl<'a> Reader<'a> {
             .context("a value refers to an unknown cache entry")
     }
 
-    /// Reads the fields of a struct. A struct with a single field, such as a vector, is unwrapped.
+    /// Reads the fields of a struct. For a struct with a single field, such as an encoded vector, returns that field
+    /// rather than a list of one field.
     fn read_struct(&mut self, struct_type: usize) -> Result<Json> {
         match *self
             .struct_field_counts

@@ -56,8 +56,9 @@ struct Message {
 
 /// Reads the journal in `directory`. An incomplete last event in a file, such as one left by a killed run, is ignored.
 ///
-/// Times are made relative to the start of the history, and requests are linked to their operations. Both are
-/// estimates, because Maelstrom records neither.
+/// `has_partitions` is whether the run injected partitions. Only then can undelivered messages count as dropped. Times
+/// are made relative to the start of the history, and requests are linked to their operations. Both are estimates,
+/// because Maelstrom records neither.
 ///
 /// # Errors
 ///

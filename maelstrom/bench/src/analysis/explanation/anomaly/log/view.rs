@@ -1,4 +1,4 @@
-//! Extracts the offsets and messages that sends and polls observed in a log.
+//! Extracts the offsets and messages that sends and polls observed in a Kafka-style log.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,7 @@ use crate::history::{Kind, Operation};
 #[derive(Clone)]
 pub(in crate::analysis::explanation) struct LogView<'a> {
     pub operation: &'a Operation,
+    /// `true` if the operation sent the messages, and `false` if it polled them.
     pub is_send: bool,
     pub messages: Vec<(i64, &'a Value)>,
 }
