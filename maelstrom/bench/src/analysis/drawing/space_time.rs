@@ -60,8 +60,8 @@ impl Lanes {
     }
 
     /// Returns the coordinates of a point on a lane.
-    pub fn locate(&self, at: OnLane) -> (f64, f64) {
-        self.point(at.along, self.across(at.lane))
+    pub fn locate(&self, position: OnLane) -> (f64, f64) {
+        self.point(position.along, self.across(position.lane))
     }
 
     /// Draws the line of a lane.
@@ -144,8 +144,8 @@ impl Lanes {
     }
 
     /// Draws a client's request or its reply as a dot.
-    pub fn dot(&self, svg: &mut Svg, class: &str, at: OnLane) {
-        svg.circle(class, self.locate(at), MARKER_RADIUS);
+    pub fn dot(&self, svg: &mut Svg, class: &str, position: OnLane) {
+        svg.circle(class, self.locate(position), MARKER_RADIUS);
     }
 
     /// Returns the point at the given `fraction` of the way from `from` to `to`.

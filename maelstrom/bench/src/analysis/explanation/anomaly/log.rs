@@ -69,7 +69,7 @@ pub(super) fn find<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
         duplicates.map(|(key, pair)| describe_same_offset(records, key, pair.each_ref()));
     // If no cause is found, the caller shows the first example in the list. A grid is then more informative than a pair
     // of colliding sends, so the grid goes first.
-    find_all(records)
+    describe_all_in_grids(records)
         .take(1)
         .chain(collision_examples)
         .collect()
@@ -113,7 +113,9 @@ fn describe_same_offset<'a>(
 }
 
 /// Describes each anomaly of a log with a grid, most important first.
-pub(super) fn find_all<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
+pub(super) fn describe_all_in_grids<'a>(
+    records: &'a Records<'a>,
+) -> impl Iterator<Item = Anomaly<'a>> {
     let is_log = records.results.workload_as::<LogAnalysis>().is_some();
     let contradictions = records.contradictions.iter().filter(move |_| is_log);
     contradictions.filter_map(|contradiction| describe_in_grid(records, contradiction))

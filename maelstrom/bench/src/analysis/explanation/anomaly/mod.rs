@@ -128,5 +128,5 @@ pub(super) fn examples<'a>(records: &'a Records<'a>) -> Vec<Anomaly<'a>> {
 pub(super) fn cycles_and_logs<'a>(records: &'a Records<'a>) -> impl Iterator<Item = Anomaly<'a>> {
     cycle::find(records)
         .into_iter()
-        .chain(log::find_all(records))
+        .chain(log::describe_all_in_grids(records))
 }

@@ -11,7 +11,7 @@ use crate::history::{Kind, Operation};
 
 /// The maximum number of recent writes that are examined for a faulty compare-and-set. It also limits the writes that
 /// are shown if the violation matches no known `Pattern`.
-const OPERATIONS_MAX: usize = 6;
+const WRITES_MAX: usize = 6;
 
 /// The maximum number of keys to examine when looking for the clearest explanation.
 const KEYS_MAX: usize = 6;
@@ -141,7 +141,7 @@ impl<'a> Register<'a> {
         let calls = self.other_calls.iter().chain([invalid_call]).rev();
         let successful_writes =
             calls.filter(|call| call.ok_completion.and(call.access.written).is_some());
-        let cas_symptoms = successful_writes.take(OPERATIONS_MAX).filter_map(|call| {
+        let cas_symptoms = successful_writes.take(WRITES_MAX).filter_map(|call| {
             Some(Symptom::CompareAndSet {
                 operation: call.invocation,
                 key: self.key,
@@ -315,7 +315,7 @@ impl<'a> Register<'a> {
         let other_calls = self.other_calls.iter();
         let writers = other_calls.filter(|call| call.access.written.is_some() && !call.has_failed);
         let mut earlier_writes: Vec<&Call<'_>> = writers.collect();
-        earlier_writes.drain(..earlier_writes.len().saturating_sub(OPERATIONS_MAX));
+        earlier_writes.drain(..earlier_writes.len().saturating_sub(WRITES_MAX));
         Pattern {
             claim: self.describe_observation("had", "found"),
             earlier_writes,

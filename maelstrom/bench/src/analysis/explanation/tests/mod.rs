@@ -314,7 +314,7 @@ fn wrong_echo_is_explained_with_one_event() {
 }
 
 #[test]
-fn matching_amount_alone_is_not_a_cause() {
+fn wrong_sum_without_messages_has_no_cause() {
     let history = "
         0 invoke add 5
         0 ok add 5
