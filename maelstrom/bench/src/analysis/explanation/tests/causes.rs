@@ -251,6 +251,29 @@ fn non_atomic_cas_reports_the_overwritten_value() {
 }
 
 #[test]
+fn non_atomic_cas_does_not_quote_a_long_overwritten_value() {
+    // The overwritten value has 17 characters, and a cause quotes at most 16.
+    let history = "
+        0 invoke write [0 1]
+        0 ok write [0 1]
+        0 invoke cas [0 [1 20000000000000000]]
+        1 invoke cas [0 [1 3]]
+        0 ok cas [0 [1 20000000000000000]]
+        1 ok cas [0 [1 3]]";
+    let messages = r#"
+        31 n0 lin-kv write "key": 0, "value": 20000000000000000
+        32 lin-kv n0 write_ok
+        33 n1 lin-kv write "key": 0, "value": 3
+        34 lin-kv n1 write_ok"#;
+    assert_eq!(
+        explain_with_messages(&LinKv, history, messages)
+            .cause
+            .unwrap(),
+        "n1 changed 1 to 3 with a plain write, when lin-kv already held another value from n0"
+    );
+}
+
+#[test]
 fn lost_value_is_blamed_on_set_replacement() {
     let headline = |first_read: &str, sent_set: &str| {
         let history = format!(
