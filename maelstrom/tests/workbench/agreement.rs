@@ -1,5 +1,5 @@
-//! Checks that `eddy test`, `scorecard`, `suite` and `rank` use the same seeds and reach the same assessment. The
-//! deliberate differences between these commands are noted here and in `docs/eddy.md`.
+//! Checks that `eddy test`, `scorecard`, `suite` and `rank` use the same seeds and reach the same assessment, such as
+//! "solved" or "not solved". The deliberate differences between these commands are noted here and in `docs/eddy.md`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -33,7 +33,7 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
 "#;
 
-// Each pair is a challenge name and the equivalent options for `eddy test -w`.
+// Each pair is a challenge name and the `eddy test` options that describe the same test without naming the challenge.
 const ECHO: (&str, &str) = ("1", "-w echo --node-count 1 --time-limit 10");
 const COUNTER: (&str, &str) = (
     "4",
@@ -43,6 +43,7 @@ const COUNTER: (&str, &str) = (
 /// A temporary directory that contains the program `node`.
 struct TestDirectory {
     directory: TempDir,
+    /// The value of `EDDY_SHARD`, such as `1/3`, which selects a share of the seeds. An empty string selects all seeds.
     shard: &'static str,
 }
 
@@ -106,9 +107,12 @@ impl CommandOutput {
 struct Case {
     /// The challenge, and the equivalent options for `test -w`.
     test: (&'static str, &'static str),
+    /// The argument that enables a flaw in `NODE`, or an empty string.
     flaw: &'static str,
     shard: &'static str,
+    /// The value of `--seeds`.
     seed_count: u64,
+    /// The seeds that every command is expected to run.
     seeds: &'static [u64],
     assessment: &'static str,
     /// The exit codes of `test N`, `scorecard`, `suite` and `test -w`.
@@ -273,6 +277,7 @@ fn unwritable_store_does_not_hide_an_anomaly() {
     }
 }
 
+/// A swarm (`--swarm`) is a search over many runs with randomized settings and faults.
 #[test]
 fn swarm_fails_if_requests_are_refused_without_faults() {
     if !can_simulate() {

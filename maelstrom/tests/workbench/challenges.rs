@@ -1,4 +1,5 @@
-//! Tests challenge commands such as `eddy test 3c`, including on machines that cannot run simulations.
+//! Tests the commands that take a challenge name, such as `eddy test 3c`. This includes their behavior on machines that
+//! cannot run simulations.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -299,7 +300,8 @@ fn simulation_only_crash_is_inconclusive() {
         ));
         scorecard["challenges"][0]["status"].clone()
     };
-    // The date in a simulation differs from the real date.
+    // The date in a simulation differs from the real date, so the first assertion crashes the node only in a
+    // simulation. The second assertion always crashes it.
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
     assert_eq!(
         status_with_assertion(&format!("assert abs(time.time() - {now}) < 600")),
@@ -334,7 +336,8 @@ fn apparent_fix_is_retested_with_different_randomness() {
             String::from_utf8(output.stderr).unwrap(),
         )
     };
-    // One of these variants fails with seed 1. The other has the same bug but passes with that seed.
+    // The node crashes depending on a coin flip, which the seed determines. So with seed 1, one of these variants
+    // fails, and the other passes although it has the same bug. Put the failing variant first.
     let mut bugs = ["[ $coin = 0 ] && exit 3", "[ $coin != 0 ] && exit 3"];
     write_node(bugs[0]);
     if replay().0 {
@@ -342,6 +345,7 @@ fn apparent_fix_is_retested_with_different_randomness() {
         write_node(bugs[0]);
         assert!(!replay().0);
     }
+    // Switching to the passing variant looks like a fix, but other random numbers expose the bug again.
     write_node(bugs[1]);
     let (has_passed, log) = replay();
     assert!(

@@ -91,6 +91,7 @@ fn field_and_answer_options_control_parsing() {
     }
 }
 
+/// A dialect is the set of options that describes a history file's format. `--strict` refuses to infer these options.
 #[test]
 fn printed_dialect_options_satisfy_strict_mode() {
     let eddy = Eddy::new();
@@ -144,8 +145,8 @@ fn history_can_be_read_from_stdin() {
     ProcessOutput::from(output).expect(1, &["-: invalid"]);
 }
 
-/// Sixty strings are appended concurrently, and the read returns an impossible value. An exhaustive search would take
-/// years.
+/// Key 1 is trivial to check. On key 2, sixty strings are appended concurrently, and a read returns an impossible
+/// value. An exhaustive search of that key would take years.
 #[test]
 fn timeout_reports_the_keys_decided_so_far() {
     let mut text = String::new();

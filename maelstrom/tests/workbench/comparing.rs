@@ -1,4 +1,5 @@
-//! End-to-end tests of `eddy scorecard`, `eddy rank`, `eddy traffic` and simulated suites.
+//! End-to-end tests of `eddy scorecard`, `eddy rank`, `eddy traffic` and simulated suites. Other test modules also use
+//! the fixtures and helpers in this module.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -42,7 +43,8 @@ for line in sys.stdin:
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
-/// A node whose IDs are unique if the nodes start at different times.
+/// A unique-ids node that builds IDs from its start time. The IDs are unique only if the nodes start at different
+/// times.
 const START_TIME_ID_NODE: &str = r#"#!/usr/bin/env python3
 import json, sys, time
 start = time.time_ns()
@@ -86,7 +88,8 @@ ln -s broadcast/run$$ store/latest
 /// Creates a temporary directory that contains the node scripts above and the fake Maelstrom.
 pub(crate) fn create_test_directory() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    // Broadcast runs start 25 nodes, so start Python without wrapper scripts and site packages.
+    // Broadcast runs start up to 25 nodes. To start them faster, bypass any wrapper script and skip site packages
+    // (`-S`).
     let with_fast_python = |script| format!("#!{} -S{script}", python_path().unwrap_or("python3"));
     for (name, text) in [
         ("maelstrom-broadcast", &*with_fast_python(NO_RETRY_NODE)),

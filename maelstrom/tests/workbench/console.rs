@@ -35,7 +35,7 @@ fn verdict_is_printed_even_if_the_disk_is_full() {
     let position = |text| result.text.find(text).expect("the text is printed");
     assert!(
         position("looks good") < position("a report is missing"),
-        "the verdict does not wait for the pages: {}",
+        "the verdict must be printed before the reports are written: {}",
         result.text
     );
 }
@@ -129,6 +129,7 @@ fn custom_suite_is_checked_against_its_targets() {
         .next()
         .map(|node| node.to_owned());
     let node = node.expect("a path").into_string().expect("UTF-8");
+    // The table `ours` holds a suite's targets: the minimum fraction of successful operations, and the maximum latency.
     let suite = |name: &str, max: f64| {
         format!(
             "[[suite]]\nname = \"{name}\"\nbin = \"{node}\"\nargs = [\"nothing\"]\n\
@@ -178,9 +179,15 @@ fn help_lists_workloads_and_shows_examples() {
     }
     let page = eddy.run("man");
     page.expect(0, &[".TH eddy 1", "EDDY COMPARE", "consistency"]);
-    assert!(!page.text.contains("EDDY NODE"), "it is hidden");
+    assert!(
+        !page.text.contains("EDDY NODE"),
+        "the `node` subcommand is hidden"
+    );
     assert!(page.text.contains("\neddy test\n"), "{}", page.text);
-    assert!(!page.text.contains("(1)"), "there is no other page");
+    assert!(
+        !page.text.contains("(1)"),
+        "the man page refers to no other man page"
+    );
 }
 
 #[test]

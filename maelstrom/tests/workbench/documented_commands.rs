@@ -82,11 +82,13 @@ fn commands_in_page(page: &str) -> Vec<String> {
     commands
 }
 
-/// A temporary directory that contains Eddy, a stub for each solution, and a stub for the user's program.
+/// A temporary directory that contains Eddy, a stub for each solution, and a stub for the user's program. A solution's
+/// stub runs the real solution without input, and records any usage error in the file `rejected`.
 struct Sandbox(TempDir);
 
 impl Sandbox {
-    /// Returns `None` unless the solutions have been built, which `make test` does.
+    /// Creates the sandbox. If the solutions have not been built, reports the test as skipped and returns `None`. `make
+    /// test` builds them.
     fn new() -> Option<Sandbox> {
         let solutions = challenge_names();
         if !solutions
@@ -193,6 +195,8 @@ impl Sandbox {
         }
         let error = String::from_utf8_lossy(&output.stderr);
         match output.status.code() {
+            // The stubs are not working nodes, so a failed run (1) or an aborted run (255) also means that the
+            // arguments were accepted.
             Some(0 | 1 | 255) => Ok(()),
             Some(USAGE_ERROR) if error.contains("cannot simulate here") => Ok(()),
             _ => Err(format!("{}: {error}", output.status)),

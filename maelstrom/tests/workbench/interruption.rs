@@ -11,7 +11,7 @@ use crate::processes::{Eddy, EddyProcess, ProcessOutput, wait_for};
 const ENDLESS_RUN: &str = "test -w broadcast --bin NODE --node-count 2 --time-limit 600 --rate 200 \
                        --junit report.xml";
 
-/// Starts a run, and waits until the store holds some operations.
+/// Starts a run, and waits until its stored history has at least 60 entries.
 fn start_run(eddy: &Eddy, arguments: &str) -> EddyProcess {
     let process = EddyProcess::start(eddy, arguments);
     let history = eddy.path("store/current/history.edn");
@@ -86,8 +86,8 @@ fn repeated_signals_during_recovery_count_as_one_interrupt() {
         let log = std::fs::read_to_string(&log).unwrap_or_default();
         log.contains("Waiting for recovery").then_some(())
     });
-    // Send several signals. The `timeout` utility signals first the program and then its process group, and Eddy's
-    // analysis can start between those two signals.
+    // Send several signals, as the `timeout` utility does: it signals first the program and then its process group.
+    // Eddy can start its analysis between the two signals, and the second signal must not abort the analysis.
     for _ in 0..5 {
         process.send_signal("-TERM");
     }

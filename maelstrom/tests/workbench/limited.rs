@@ -1,4 +1,4 @@
-//! Runs external programs with a timeout, so that a hung program cannot block the tests.
+//! Finds external programs and runs them with a timeout, so that a hung program cannot block the tests.
 
 use std::fs::File;
 use std::io::{Read, Seek};

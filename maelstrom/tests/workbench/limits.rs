@@ -8,7 +8,7 @@ use eddy_judge::{edn, history};
 
 use crate::processes::{Eddy, ProcessOutput};
 
-/// The first lines of a shell-script node. They reply to `init`.
+/// The shell commands with which a script node replies to `init`.
 const INIT_HANDLER: &str = r#"read -r line
 echo '{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 "#;

@@ -1,4 +1,5 @@
-//! Tests a live cluster over HTTP and in a browser. Every wait has a timeout.
+//! Tests `eddy live`, which runs a cluster that the user controls interactively. The tests control it over HTTP and
+//! from a browser. Every wait has a timeout.
 
 mod browser;
 mod cluster;
@@ -37,6 +38,7 @@ fn cluster_can_be_controlled_over_http() {
     cluster.wait_until("n1 is killed", |state| {
         state["nodes"]["n1"]["state"] == "killed"
     });
+    // A request that names no node goes to one of the running nodes.
     for _ in 0..4 {
         assert_eq!(cluster.post("nodes", &echo).0, 200, "n1 is skipped");
     }
@@ -126,6 +128,7 @@ fn idle_cluster_keeps_running_and_reports_unchecked_requests() {
     let cluster = Cluster::start(&eddy, "-w echo --bin NODE --node-count 1 --rate 20");
     let near_zero_rate = json!({ "do": "traffic", "rate": 1e-9 });
     assert_eq!(cluster.post("commands", &near_zero_rate).0, 200);
+    // The extra field `note` makes this a request that the checkers ignore.
     let echo = json!({ "type": "echo", "echo": 1, "note": 2 });
     for _ in 0..3 {
         assert_eq!(cluster.post("nodes/n0", &echo).0, 200);
@@ -136,7 +139,7 @@ fn idle_cluster_keeps_running_and_reports_unchecked_requests() {
     assert!(text.contains("the checkers do not count it"), "{text}");
 }
 
-/// Browsers open at most six connections per server, so eight open tabs must not use up all connections.
+/// Browsers open at most six connections per server. If each tab kept a connection open, this page could not load.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn page_works_with_eight_other_browser_tabs_open() {
@@ -232,7 +235,8 @@ fn resumed_cluster_replays_the_run_and_reports_differences() {
     });
 }
 
-/// Returns the path of a challenge's binary, or `None` if it has not been built. Building the workspace builds it.
+/// Returns the path of a workspace binary. If the binary has not been built, reports the test as skipped and returns
+/// `None`.
 fn challenge_binary(name: &str) -> Option<PathBuf> {
     let path = PathBuf::from(env!("CARGO_BIN_EXE_eddy")).with_file_name(name);
     if !path.is_file() {
@@ -281,7 +285,7 @@ fn browser_shows_raft_votes_commits_and_failover() {
             "{{ const text = document.getElementById('text'); text.value = {text:?}; text.dispatchEvent(new Event('input')); }}"
         ));
         page.wait_until(
-            "the list shows it",
+            "the list shows the message",
             &format!("document.querySelector('.row')?.textContent.includes('{label}') === true"),
         );
         page.evaluate("document.querySelector('.row').click()");
@@ -295,7 +299,8 @@ fn browser_shows_raft_votes_commits_and_failover() {
         "a node is a candidate",
         "document.querySelector('[data-says] .stands') !== null",
     );
-    // A leader sends its first entry before the entry is committed.
+    // A leader sends its first entry before the entry is committed. The page draws an uncommitted entry as a hollow
+    // square, and a committed entry as a solid square.
     select_message(&mut page, "\"entries\":[{\"index\":1,", "append");
     page.wait_until(
         "the entry of the leader is hollow",
@@ -326,6 +331,7 @@ fn browser_shows_raft_votes_commits_and_failover() {
             "document.querySelector('.command').dispatchEvent(new KeyboardEvent('keydown', {{ key: '{key}', bubbles: true }}))"
         )
     };
+    // The arrow keys move the kill command in time.
     page.evaluate(&key_press_script("ArrowRight"));
     page.wait_until(
         "the state before the command is unchanged",

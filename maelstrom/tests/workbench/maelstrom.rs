@@ -9,7 +9,8 @@ use tempfile::TempDir;
 
 use super::limited::find_program;
 
-/// A script that copies the directory `recorded` into the store as a new run. The new run's name sorts last.
+/// A script that copies the directory `recorded` into the store as a new run. The script also appends a line to the
+/// file `started`, and puts the line count in the run's name, so the newest run sorts last.
 const FAKE_MAELSTROM: &str = r#"#!/bin/sh
 echo run >> ../../started
 run=store/broadcast/20260101T00000$(($(wc -l < ../../started))).000Z
@@ -42,8 +43,8 @@ impl TestDirectory {
         dir
     }
 
-    /// Creates a directory whose fake Maelstrom stores no results. Instead, the run contains the log excerpt `excerpt`,
-    /// saved under the file name `name`.
+    /// Creates a directory whose fake Maelstrom stores a run without results. The run contains a copy of the log
+    /// fixture `excerpt`, under the file name `name`.
     fn with_excerpt(excerpt: &str, name: &str) -> TestDirectory {
         let dir = TestDirectory::new();
         fs::remove_file(dir.path("recorded/results.edn")).unwrap();
@@ -179,6 +180,7 @@ fn missing_tool_is_reported_before_the_first_run() {
 #[test]
 fn progress_is_printed_before_the_next_run_starts() {
     let dir = TestDirectory::new();
+    // Eddy's stdout goes to the file `screen`. In run N, the fake Maelstrom copies the output so far to `N.seen`.
     let fake_maelstrom =
         format!("{FAKE_MAELSTROM}cat ../../screen > ../../$(($(wc -l < ../../started))).seen\n");
     dir.write_script("maelstrom", &fake_maelstrom);

@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-/// Returns the path of the node in `examples/misbehave.rs`, which Cargo builds along with the tests.
+/// Returns the path of the node in `examples/misbehave.rs`, which Cargo builds along with the tests. The node's first
+/// argument selects a misbehavior. Without an argument, the node behaves correctly.
 pub(super) fn misbehaving_node_path() -> PathBuf {
     let test = std::env::current_exe().expect("the test binary has a path");
     let target = test
@@ -395,7 +396,8 @@ fn closed_stderr_does_not_prevent_the_verdict() {
     }
 }
 
-/// Covers `--bin /usr/bin/python3 -- node.py` and `--bin .venv/bin/python`.
+/// Users need relative arguments for `--bin /usr/bin/python3 -- node.py`. They need unresolved symlinks for `--bin
+/// .venv/bin/python`, because Python finds its virtual environment through the path of the link.
 #[test]
 fn relative_arguments_work_and_symlinks_are_not_resolved() {
     let eddy = Eddy::new();

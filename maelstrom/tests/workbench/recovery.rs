@@ -1,4 +1,6 @@
-//! Tests how the commands report a cluster's recovery status: recovered, slow or stuck.
+//! Tests how the commands report whether a cluster recovers after the faults end. A cluster is reported as recovered,
+//! slow (it recovers, but late) or stuck (it does not recover). Some tests use a swarm (`--swarm`), which is a search
+//! over many randomized runs.
 
 use std::fs;
 
@@ -43,7 +45,8 @@ while True:
                 send(peer, {"type": "gossip", "values": sorted(values)})
 "#;
 
-/// Runs `eddy test` on a small cluster of gossip nodes, and returns the output with whitespace collapsed.
+/// Runs `eddy test` with `options` on a small cluster of gossip nodes, which receive `arguments`. Asserts that the exit
+/// code is `code`, and returns the output with whitespace collapsed.
 fn run_gossip_test(options: &str, arguments: &str, code: i32) -> String {
     let dir = create_test_directory();
     fs::write(dir.path().join("gossip.py"), GOSSIP_NODE).unwrap();

@@ -1,5 +1,5 @@
-//! Checks that our programs produce the reference results that ship with Eddy. `make reference` regenerates the
-//! results.
+//! Checks that `reference.json` is up to date. That file ships with Eddy and holds the simulated results of this
+//! repository's programs, so that users can compare their own results. `make reference` regenerates it.
 
 use std::path::Path;
 use std::process::Command;
@@ -46,7 +46,8 @@ impl Program {
     }
 }
 
-/// Returns one program for each step of a lesson. The last step is the hardened solution, which needs no arguments.
+/// Returns one program for each step of a lesson. A step is one version of a challenge's solution, selected with
+/// `--strategy`. The last step is the final solution. It is the default, so it needs no arguments.
 fn lesson_steps<S: ValueEnum + Copy + 'static, M: IntoNode + 'static>(
     challenges: &'static [&'static str],
     make_node: fn(S, &Context) -> M,
@@ -67,8 +68,8 @@ fn solution_only(mut steps: Vec<Program>) -> Vec<Program> {
     steps.split_off(steps.len() - 1)
 }
 
-/// Returns the programs that have reference results. Challenges that `eddy rank` supports include every lesson step.
-/// The other multi-node challenges include only the final solution.
+/// Returns the programs that have reference results. For a challenge that `eddy rank` supports, these are all lesson
+/// steps. For the other multi-node challenges, only the final solution is included.
 fn reference_programs() -> Vec<Program> {
     use broadcast::{Broadcast, Windows};
     let profile = |name: &str, windows: Windows| {
@@ -100,7 +101,8 @@ fn reference_programs() -> Vec<Program> {
     lists.into_iter().flatten().collect()
 }
 
-/// The challenges with 20,000 operations per run. Simulating all of their lesson steps would make `make test` too slow.
+/// The challenges with 20,000 operations per run. Simulating all of their lesson steps would make `make test` too slow,
+/// so it simulates only their final and one-file solutions.
 const LARGE_CHALLENGES: [&str; 4] = ["2", "5b", "6b", "6c"];
 
 #[test]

@@ -1,4 +1,5 @@
-//! Checks that a run's report pages are well-formed and complete, and that all text from nodes is escaped.
+//! Checks that a run's report pages are well-formed and complete, and that all text from nodes is escaped. Many tests
+//! use a simulated run whose nodes send hostile text, which would break a page unless it is escaped.
 
 pub(crate) mod browser;
 mod links;
@@ -25,6 +26,7 @@ fn messages_page_lists_every_message_and_its_outcome() {
     assert!(sent > received, "no message was lost");
     let reports = Reports::from_run(&run);
     let data = reports.embedded_json("messages.html");
+    // `m.f` holds each message's outcome, as an index into the list `fates`.
     let fates = data["m"]["f"].as_array().unwrap();
     assert_eq!(fates.len(), sent);
     let is_received = |fate: &&Json| data["fates"][fate.as_u64().unwrap() as usize] == "received";
@@ -60,6 +62,7 @@ fn node_text_is_escaped() {
 #[test]
 fn plots_shade_every_fault_and_label_each_kind_once() {
     let run = simulate_hostile_gossip(20.0);
+    // Each fault has two history entries: its invocation and its completion.
     let count_faults = |f: &str| run.history().iter().filter(|op| op.f == f).count() / 2;
     let (partitions, kills) = (count_faults("start-partition"), count_faults("kill"));
     assert!(partitions > 1 && kills == 1);
@@ -288,6 +291,7 @@ fn large_history_report_is_complete_and_bounded_in_size() {
     assert_eq!(timeline["ops"]["i"].as_array().unwrap().len(), 100_000);
 }
 
+/// The golden histories are the recorded histories in `bench/tests/golden`.
 #[test]
 fn every_golden_history_can_be_rendered() {
     let golden_directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench/tests/golden");
@@ -295,7 +299,7 @@ fn every_golden_history_can_be_rendered() {
     for folder in fs::read_dir(golden_directory).unwrap() {
         let folder = folder.unwrap().path();
         let history = history::read_file(&folder.join("history.edn.gz")).unwrap();
-        // Any workload will do, because the workload only affects the title here.
+        // Any workload will do, because this test ignores the verdict.
         let reports = Reports::write(&history, None, &workload::Echo);
         assert_eq!(reports.warnings, [""; 0], "{}", folder.display());
         for name in ["latency-raw.svg", "latency-quantiles.svg", "rate.svg"] {

@@ -97,8 +97,8 @@ fn maelstrom_archive_is_verified_if_only_shasum_is_installed() {
 
 #[test]
 fn book_script_keeps_cargo_output_out_of_the_site_directory() {
-    // In this fake Cargo, `cargo build` creates the output directories, and `cargo run` succeeds only if the site
-    // directory is empty.
+    // In this fake Cargo, `cargo build` creates Cargo's output directories, and `cargo run` succeeds only if the book's
+    // site directory, `target/book`, is empty.
     let cargo = r#"#!/bin/sh
         to=${CARGO_TARGET_DIR:-target}
         case $1 in

@@ -1,4 +1,5 @@
-//! Checks that splitting a job's seeds across shards gives the same results as running them in one process.
+//! Checks that splitting a job into shards gives the same results as running it in one process. A job is a test that
+//! runs many seeds, and a shard is a process that runs a share of those seeds.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -47,7 +48,7 @@ fn small_job() {
     });
 }
 
-/// Starts the whole job or one shard of it.
+/// Starts `small_job` in a child process. `shard` selects a shard, such as `1/3`, and `None` runs all seeds.
 fn spawn_job(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) -> Child {
     let mut job = Command::new(std::env::current_exe().expect("a test has a program"));
     job.args(["--exact", "shards::small_job"])

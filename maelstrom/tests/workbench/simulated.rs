@@ -1,4 +1,5 @@
-//! Tests `eddy test --simulate`, which runs programs in virtual time.
+//! Tests `eddy test --simulate`, which runs programs in virtual time. The tests use the node `simulated/node.py`. The
+//! argument after `--` selects its behavior.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -12,7 +13,8 @@ use serde_json::{Value as Json, json};
 use super::live::Cluster;
 use super::processes::Eddy;
 
-/// Returns the path of the Python interpreter. The `python3` on the `PATH` may be a slow wrapper script.
+/// Returns the path of the real Python interpreter, or `None` if Python is missing. Tests use this path because the
+/// `python3` on the `PATH` may be a slow wrapper script.
 pub(crate) fn python_path() -> Option<&'static str> {
     static PATH: OnceLock<Option<String>> = OnceLock::new();
     let find_python = || {

@@ -19,7 +19,8 @@ struct Language {
     build_command: &'static str,
     /// The executable to pass to `--bin`.
     program: &'static str,
-    /// A snippet that marks the start of the `echo` handler, and the forwarding code to insert before that snippet.
+    /// Two strings: existing code that marks the start of the `echo` handler, and the forwarding code to insert before
+    /// it.
     forwarding_patch: [&'static str; 2],
 }
 

@@ -20,6 +20,7 @@ fn write_node(eddy: &Eddy, prologue: &str) {
 
 const ECHO_TEST: &str = "test -w echo --bin ./node.sh --node-count 1 --time-limit 1 --rate 10";
 
+/// A node reports its state on stderr, either in full (`state`) or as a delta (`state +=`).
 #[test]
 fn states_are_stored_as_deltas_and_exported_in_full() {
     let eddy = Eddy::new();
@@ -187,7 +188,8 @@ fn store_over_1_gb_is_reported_once_but_not_deleted() {
 }
 
 /// Starts a run whose node spawns a child process in a new session. Then signals Eddy and waits for the child to exit.
-/// `launch_command` is a shell command that runs `$detach` in the background.
+/// `launch_command` is the node's shell command for starting the child. It must run the command in the shell variable
+/// `$detach` in the background.
 fn assert_detached_child_exits(launch_command: &str, signal: &str) {
     // Use Perl to call `setsid`, because macOS has Perl but no `setsid` program.
     if find_program(&["perl"]).is_none() {

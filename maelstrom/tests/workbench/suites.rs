@@ -1,4 +1,5 @@
-//! Tests `eddy suite`, mostly against a stand-in for Maelstrom.
+//! Tests `eddy suite`, mostly against a stand-in for Maelstrom. A suite is a named test with targets for its metrics. A
+//! target is either a limit, which the challenge sets, or a goal, which we set for our own solutions.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -100,6 +101,7 @@ fn suite_passes_options_to_maelstrom_and_reports_its_results() {
 #[test]
 fn every_command_reports_a_proven_bug_in_a_valid_maelstrom_run() {
     let dir = create_test_directory();
+    // The fake run is reported as valid, but its transaction reads the value 0, which was never written.
     let fake_maelstrom = FAKE_MAELSTROM
         .replace("echo/run", "txn-rw-register/run")
         .replace(r#":echo, :value "a""#, ":txn, :value [[:r 1 nil]]")

@@ -1,4 +1,5 @@
-//! Tests `eddy test NAME --swarm` and the adversary nemesis on real node programs.
+//! Tests `eddy test NAME --swarm` and the adversary nemesis on real node programs. A swarm is a search over many runs
+//! with randomized settings and faults. The adversary chooses its faults by observing the cluster.
 
 use std::fs;
 
@@ -123,7 +124,8 @@ fn report_is_kept_for_a_real_time_failure() {
     let dir = create_test_directory();
     let result = run_real_time_swarm(&dir, "");
     assert_eq!(result["bench"], "eddy");
-    // Skip the checks if both runs were discarded, which happens if the test machine itself stalls.
+    // A real-time swarm discards a failed run if Eddy stalled during it. On a busy machine that can happen to both
+    // runs, and then there is no failure to check.
     if result["discarded"] != 2 {
         let failure = &result["failure"];
         let directory = dir.path().join(failure["directory"].as_str().unwrap());

@@ -20,6 +20,7 @@ pub struct Browser {
     child: Child,
     to_browser: File,
     responses: Receiver<Json>,
+    /// The ID of the DevTools session that is attached to the page. If it is empty, calls go to the browser itself.
     session: String,
     next_id: u64,
     errors: Vec<String>,
@@ -141,6 +142,7 @@ impl Browser {
 
     /// Returns the JavaScript errors that were thrown since the previous call of this method.
     pub fn take_errors(&mut self) -> Vec<String> {
+        // Errors are collected only during a call, so make a call that has no other effect.
         self.evaluate("0");
         std::mem::take(&mut self.errors)
     }

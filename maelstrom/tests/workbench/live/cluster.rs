@@ -18,8 +18,9 @@ pub const TIMEOUT: Duration = Duration::from_secs(90);
 /// A running cluster. Dropping it kills the `eddy live` process.
 pub struct Cluster {
     child: Child,
-    /// The URL that Eddy printed, without the trailing slash.
+    /// The URL that Eddy printed, without the trailing slash. It has the form `http://HOST/TOKEN`.
     pub base_url: String,
+    /// The lines that Eddy prints to stdout and stderr.
     lines: Receiver<String>,
 }
 
@@ -129,7 +130,8 @@ pub fn retry_until_ok<T>(description: &str, mut attempt: impl FnMut() -> Result<
     }
 }
 
-/// Sends an HTTP request on a new connection. Returns the status code and the body.
+/// Sends an HTTP request on a new connection, and returns the status code and the body of the response. `headers` holds
+/// additional header lines, each ending in CRLF.
 pub fn http_request(
     base_url: &str,
     method: &str,

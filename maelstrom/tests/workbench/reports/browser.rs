@@ -14,8 +14,8 @@ const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "c
 /// The timeout for loading a page. It is generous to allow for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A run that was stored by Eddy at commit a77f602. In this run, `n0`, `n1` and `n2` form a line and partitions cause
-/// lost values.
+/// A directory with one run that an older version of Eddy stored (commit a77f602). In that run, the nodes `n0`, `n1`
+/// and `n2` have a line topology, and partitions cause lost values.
 const STORED_RUN: &str = "tests/stored/broadcast";
 
 pub(crate) fn find_browser() -> Option<PathBuf> {
@@ -95,6 +95,7 @@ fn pages_render_hostile_node_text_without_errors() {
     }
 }
 
+/// The player is the page `messages.html`, which animates the messages of a run.
 #[test]
 #[ignore = "needs a browser; `make ci` runs it"]
 fn player_shows_the_anomaly_in_a_run_from_an_older_version() {

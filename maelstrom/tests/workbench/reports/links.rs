@@ -15,6 +15,7 @@ pub fn extract(page: &str) -> BTreeSet<String> {
 pub fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
     let data = reports.embedded_json("timeline.html");
     let mut index = 0;
+    // The page stores each index as the difference from the previous index.
     let deltas = data["ops"]["i"].as_array().expect("a column").iter();
     deltas
         .map(|delta| {
@@ -24,11 +25,11 @@ pub fn operation_indexes(reports: &Reports) -> BTreeSet<u64> {
         .collect()
 }
 
-/// Panics if the target of a link does not exist.
+/// Panics if the target of the link `url` does not exist. `operations` is the result of `operation_indexes`.
 pub fn assert_target_exists(reports: &Reports, operations: &BTreeSet<u64>, url: &str) {
     let (file, fragment) = url.split_once('#').unwrap_or((url, ""));
-    // Skip the targets that cannot exist yet. The list of runs is outside the run's directory, and results are written
-    // after the reports.
+    // Skip the targets that are not report files: the empty icon (`data:,`), the list of runs (`../../`), which is
+    // outside the run's directory, and the result files, which Eddy writes after the reports.
     if matches!(file, "data:," | "../../" | "results.edn" | "results.json") {
         return;
     }

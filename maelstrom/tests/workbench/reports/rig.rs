@@ -65,6 +65,7 @@ pub fn simulate_hostile_gossip(rate: f64) -> Run {
 pub struct Reports {
     directory: tempfile::TempDir,
     pub results: Results,
+    /// The problems that occurred while the report files were written.
     pub warnings: Vec<String>,
 }
 
