@@ -14,19 +14,19 @@ pub const EXIT_CRASH: u8 = 255;
 
 /// An error in the command-line arguments.
 #[derive(Debug)]
-pub struct Usage(String);
+pub struct UsageError(String);
 
-impl fmt::Display for Usage {
+impl fmt::Display for UsageError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl std::error::Error for Usage {}
+impl std::error::Error for UsageError {}
 
 /// Returns a usage error, which makes the command exit with [`EXIT_USAGE`].
-pub fn usage(problem: impl fmt::Display) -> anyhow::Error {
-    Usage(format!("{problem:#}")).into()
+pub fn usage_error(problem: impl fmt::Display) -> anyhow::Error {
+    UsageError(format!("{problem:#}")).into()
 }
 
 /// Returns the exit code of a command that ran these suites: [`EXIT_CRASH`] if a suite is incomplete, 0 if every suite
@@ -38,7 +38,7 @@ pub fn exit_code(results: &[SuiteResult]) -> u8 {
         u8::from(
             !results
                 .iter()
-                .all(|result| result.is_met() || result.is_excused_by_overload()),
+                .all(|result| result.is_passing() || result.is_excused_by_overload()),
         )
     }
 }

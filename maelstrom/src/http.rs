@@ -71,54 +71,54 @@ pub(crate) struct Response(hyper::Response<Body>);
 
 impl Response {
     /// Returns a successful response with this content type and body.
-    pub fn of(content_type: &str, body: impl Into<Bytes>) -> Response {
-        Response(hyper::Response::new(Body::Whole(body.into())))
-            .with(CONTENT_TYPE, content_type)
-            .with(CACHE_CONTROL, "no-cache")
+    pub fn with_body(content_type: &str, body: impl Into<Bytes>) -> Response {
+        Response(hyper::Response::new(Body::Full(body.into())))
+            .with_header(CONTENT_TYPE, content_type)
+            .with_header(CACHE_CONTROL, "no-cache")
             // Keep browsers from guessing the content type.
-            .with(X_CONTENT_TYPE_OPTIONS, "nosniff")
+            .with_header(X_CONTENT_TYPE_OPTIONS, "nosniff")
     }
 
     /// Returns a stream of server-sent events.
-    pub fn events(events: impl Events + 'static) -> Response {
-        let mut response = Response::of("text/event-stream", "")
-            .with(CACHE_CONTROL, "no-store")
-            .with(CONNECTION, "close");
+    pub fn event_stream(events: impl Events + 'static) -> Response {
+        let mut response = Response::with_body("text/event-stream", "")
+            .with_header(CACHE_CONTROL, "no-store")
+            .with_header(CONNECTION, "close");
         *response.0.body_mut() = Body::Events(Box::new(events));
         response
     }
 
     pub fn text(text: String) -> Response {
-        Response::of(TEXT, text)
+        Response::with_body(TEXT, text)
     }
 
     pub fn html(page: String) -> Response {
-        Response::of(HTML, page)
+        Response::with_body(HTML, page)
     }
 
     /// Returns a plain-text error response with this status and reason.
-    pub fn refusal(status: u16, reason: &str) -> Response {
-        Response::of(TEXT, reason.to_owned()).with_status(status)
+    pub fn text_error(status: u16, reason: &str) -> Response {
+        Response::with_body(TEXT, reason.to_owned()).with_status(status)
     }
 
     /// Redirects to the same address with a trailing slash, so that relative links work.
-    pub fn with_slash(address: &str) -> Response {
-        let response = Response::refusal(301, "The address must end with a slash.");
-        response.with(LOCATION, &format!("{address}/"))
+    pub fn redirect_with_slash(address: &str) -> Response {
+        let response = Response::text_error(301, "The address must end with a slash.");
+        response.with_header(LOCATION, &format!("{address}/"))
     }
 
     /// Returns a 405 response that lists the allowed methods.
-    pub fn not_allowed(methods: &str) -> Response {
+    pub fn method_not_allowed(methods: &str) -> Response {
         let reason = format!("This address supports {methods} only.");
-        Response::refusal(405, &reason).with(ALLOW, methods)
+        Response::text_error(405, &reason).with_header(ALLOW, methods)
     }
 
     pub fn json(status: u16, body: &Json) -> Response {
-        Response::of("application/json", format!("{body}\n")).with_status(status)
+        Response::with_body("application/json", format!("{body}\n")).with_status(status)
     }
 
     /// Returns a JSON error response for API clients.
-    pub fn problem(status: u16, reason: &str) -> Response {
+    pub fn json_error(status: u16, reason: &str) -> Response {
         Response::json(status, &json!({ "error": reason }))
     }
 
@@ -131,7 +131,7 @@ impl Response {
         self
     }
 
-    fn with(mut self, name: HeaderName, value: &str) -> Response {
+    fn with_header(mut self, name: HeaderName, value: &str) -> Response {
         // A path from a client may contain bytes that are invalid in a header.
         if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             self.0.headers_mut().insert(name, value);
@@ -230,14 +230,14 @@ async fn respond(
 ///
 /// Returns an error response if the body is too long or truncated.
 async fn read_body(mut body: Incoming) -> Result<Vec<u8>, Response> {
-    let too_long = || Response::problem(413, "The body is longer than a megabyte.");
+    let too_long = || Response::json_error(413, "The body is longer than a megabyte.");
     if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
         return Err(too_long());
     }
     let mut bytes = Vec::new();
     while let Some(frame) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await {
         let frame = frame.map_err(|error| {
-            Response::problem(400, &format!("The body cannot be read: {error}"))
+            Response::json_error(400, &format!("The body cannot be read: {error}"))
         })?;
         // Trailers are ignored.
         bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
@@ -250,7 +250,7 @@ async fn read_body(mut body: Incoming) -> Result<Vec<u8>, Response> {
 
 /// The body of a response.
 enum Body {
-    Whole(Bytes),
+    Full(Bytes),
     Events(Box<dyn Events>),
 }
 
@@ -263,20 +263,20 @@ impl hyper::body::Body for Body {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         let next = match &mut *self {
-            Body::Whole(bytes) if bytes.is_empty() => Poll::Ready(None),
-            Body::Whole(bytes) => Poll::Ready(Some(std::mem::take(bytes))),
+            Body::Full(bytes) if bytes.is_empty() => Poll::Ready(None),
+            Body::Full(bytes) => Poll::Ready(Some(std::mem::take(bytes))),
             Body::Events(events) => events.next(context.waker()),
         };
         next.map(|next| next.map(|bytes| Ok(Frame::data(bytes))))
     }
 
     fn is_end_stream(&self) -> bool {
-        matches!(self, Body::Whole(bytes) if bytes.is_empty())
+        matches!(self, Body::Full(bytes) if bytes.is_empty())
     }
 
     fn size_hint(&self) -> SizeHint {
         match self {
-            Body::Whole(bytes) => SizeHint::with_exact(bytes.len() as u64),
+            Body::Full(bytes) => SizeHint::with_exact(bytes.len() as u64),
             Body::Events(_) => SizeHint::default(),
         }
     }

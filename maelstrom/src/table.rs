@@ -32,7 +32,7 @@ impl<Cell> Table<Cell> {
     }
 
     /// Marks the columns that hold numbers.
-    pub fn with_numbers_in(self, numeric_columns: Range<usize>) -> Table<Cell> {
+    pub fn with_numeric_columns(self, numeric_columns: Range<usize>) -> Table<Cell> {
         Table {
             numeric_columns,
             ..self
@@ -70,12 +70,12 @@ impl Table {
     }
 
     /// Adds an indented, word-wrapped note below the last row. Notes are meant for plain-text output.
-    pub fn note(&mut self, text: &str) {
-        self.push([wrapped(text, NOTE_INDENT)]);
+    pub fn push_note(&mut self, text: &str) {
+        self.push([wrap_text(text, NOTE_INDENT)]);
     }
 
     /// Adds a command or a path below the last row. The text is not wrapped, so that it can be copied.
-    pub fn literal_note(&mut self, text: &str) {
+    pub fn push_unwrapped_note(&mut self, text: &str) {
         self.push([format!("{NOTE_INDENT}{text}")]);
     }
 
@@ -86,7 +86,7 @@ impl Table {
             .filter(|row| row.len() > 1)
             .cloned()
             .collect();
-        aligned(&rows)
+        align_columns(&rows)
             .lines()
             .map(|line| line.chars().count())
             .max()
@@ -141,7 +141,7 @@ impl Table {
 }
 
 /// Formats lines of cells as text with aligned columns. Lines may have different numbers of cells.
-pub fn aligned(lines: &[Vec<String>]) -> String {
+pub fn align_columns(lines: &[Vec<String>]) -> String {
     align_with_options(lines, &(0..0), &[])
 }
 
@@ -184,7 +184,7 @@ fn align_with_options(
 
 /// Wraps text at [`LINE_WIDTH`] characters and prefixes each line with `indent`. Long words such as paths are not
 /// split.
-pub fn wrapped(text: &str, indent: &str) -> String {
+pub fn wrap_text(text: &str, indent: &str) -> String {
     let options = textwrap::Options::new(LINE_WIDTH)
         .initial_indent(indent)
         .subsequent_indent(indent)
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn special_characters_are_escaped_in_every_format() {
-        let mut table = Table::new(["who", "said"]).with_numbers_in(1..2);
+        let mut table = Table::new(["who", "said"]).with_numeric_columns(1..2);
         table.push(["=1+1", "a | <b>\n\"c\", d"].map(str::to_owned));
         assert_eq!(
             table.to_text(),

@@ -95,7 +95,7 @@ pub fn assert_finds(swarm: Swarm, shows_bug: impl Fn(&Configuration) -> bool) {
         .adversary(1.0);
     // Without other clients, only the adversary's own requests can expose the bug.
     let is_found = (0..SEARCH_SEEDS)
-        .map(|seed| swarm.draw(Seed(seed)))
+        .map(|seed| swarm.sample(Seed(seed)))
         .filter(|drawn| drawn.rate() == 0.0)
         .any(|drawn| shows_bug(&drawn));
     assert!(is_found, "none of {SEARCH_SEEDS} seeds exposed the bug");

@@ -119,7 +119,9 @@ impl SuspendedRun {
         let mut host = RemoteHost::new(Rc::clone(&mailbox), Seed(request.seed));
         let run = async move {
             let node_count = request.setting.nodes;
-            let run = simulation.run_elsewhere(node_count, &mut host, load).await;
+            let run = simulation
+                .run_on_async_host(node_count, &mut host, load)
+                .await;
             let warnings = run.warnings().iter().map(|warning| PageWarning {
                 kind: warning.kind.name(),
                 text: warning.first.clone(),

@@ -68,7 +68,7 @@ impl Fault {
             12.0..canvas.axis_y,
         );
         for &(lane, label) in &self.partition_lines {
-            LANES.wall(&mut canvas.svg, lane, start_x..end_x);
+            LANES.partition_line(&mut canvas.svg, lane, start_x..end_x);
             let position = (end_x - 10.0, LANES.across(lane) + LANES.pitch / 2.0 - 8.0);
             canvas.svg.text("fault-text end halo", position, label);
         }

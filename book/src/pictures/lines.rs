@@ -128,7 +128,7 @@ fn draw(title: &str, lines: &[String; 2]) -> String {
             .with("x", px(LEFT))
             .with("y", px(baseline))
             .with("textLength", px(CHAR_WIDTH * line.chars().count() as f64))
-            .holding_text(line);
+            .close_with_text(line);
     }
     svg.text("small", (LEFT, request_y - 28.0), "The node reads");
     svg.text("small", (LEFT, reply_y + 28.0), "and writes");

@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 
 use super::console::print;
-use super::usage;
+use super::usage_error;
 use crate::report::{Comparison, RunDirectory, find_runs};
 
 #[derive(Args)]
@@ -28,25 +28,25 @@ pub(super) struct CompareOptions {
 pub(super) fn run(options: &CompareOptions) -> Result<u8> {
     if let [only_run] = &options.runs[..] {
         let only_run = only_run.display();
-        return Err(usage(format_args!(
+        return Err(usage_error(format_args!(
             "expected at least one more run to compare with {only_run}"
         )));
     }
     for path in &options.runs {
         if !path.is_dir() {
-            return Err(usage(format_args!(
+            return Err(usage_error(format_args!(
                 "{} is not a directory: expected the directory of a run, such as store/latest",
                 path.display()
             )));
         }
     }
     let paths = if options.runs.is_empty() {
-        newest_pair(Path::new("store")).map_err(usage)?
+        newest_pair(Path::new("store")).map_err(usage_error)?
     } else {
         options.runs.clone()
     };
     let runs: Vec<RunDirectory> = paths.iter().map(|path| RunDirectory::open(path)).collect();
-    let comparison = Comparison::of(&runs.iter().collect::<Vec<_>>())?;
+    let comparison = Comparison::from_runs(&runs.iter().collect::<Vec<_>>())?;
     if let Some(path) = &options.html {
         std::fs::write(path, comparison.to_page())
             .with_context(|| format!("{}", path.display()))?;

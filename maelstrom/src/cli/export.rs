@@ -8,7 +8,7 @@ use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal::print_lines;
 
 use super::console::stale_link_warning;
-use super::usage;
+use super::usage_error;
 use crate::history::Operation;
 use crate::report::RunDirectory;
 
@@ -33,7 +33,7 @@ enum Record {
 pub(super) fn run(options: &ExportOptions) -> Result<u8> {
     let run = RunDirectory::open(&options.run);
     if !run.has_history() {
-        return Err(usage(format_args!(
+        return Err(usage_error(format_args!(
             "{} has no history: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
             options.run.display()
         )));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use clap::Args;
 
-use crate::harness::{Request, Task};
+use crate::harness::{RunPreferences, Task};
 use crate::results::Bench;
 use crate::spec::values::{parse_interval, parse_positive};
 use crate::spec::{Seeds, TestConfig};
@@ -39,11 +39,11 @@ pub(super) struct HarnessOptions {
 impl HarnessOptions {
     /// Builds a request to run on the test harnesses in `benches` (Eddy in real time, Eddy in simulation, or
     /// Maelstrom). If `benches` is empty, the default harness is used.
-    pub fn request(&self, benches: impl IntoIterator<Item = Bench>) -> Request {
-        Request {
+    pub fn request(&self, benches: impl IntoIterator<Item = Bench>) -> RunPreferences {
+        RunPreferences {
             benches: benches.into_iter().collect(),
             jobs: self.jobs,
-            ..Request::default()
+            ..RunPreferences::default()
         }
     }
 
@@ -66,7 +66,7 @@ impl HarnessOptions {
         );
         let apply_to_task = |task: Task| {
             let topology = self.topology.filter(|_| has_topology(&task));
-            task.with(TestConfig {
+            task.with_overrides(TestConfig {
                 simulate: self.simulate,
                 seeds: self.seeds.clone(),
                 init_timeout: self.init_timeout,

@@ -4,10 +4,10 @@
 use anyhow::Result;
 
 use super::console::print;
-use super::usage;
+use super::usage_error;
 use crate::report::anomalies;
 use crate::service::NAMES;
-use crate::spec::this_program;
+use crate::spec::own_program_name;
 use crate::workload::Workloads;
 use eddy_bench::names::unknown;
 
@@ -25,14 +25,14 @@ const CHALLENGE_WORKLOADS: [&str; 6] = [
 ];
 
 pub(super) fn print_anomalies(name: Option<&str>) -> Result<u8> {
-    let text = anomalies::text(name);
+    let text = anomalies::format_as_text(name);
     if text.is_empty() {
         let name = name.unwrap_or_default();
-        let suggestion = match anomalies::nearest(name)[..] {
+        let suggestion = match anomalies::similar_names(name)[..] {
             [] => ";".to_owned(),
             ref names => format!("; did you mean {}?", names.join(" or ")),
         };
-        return Err(usage(format_args!(
+        return Err(usage_error(format_args!(
             "there is no anomaly {name}{suggestion} `eddy anomalies` lists them all"
         )));
     }
@@ -48,12 +48,12 @@ pub(super) fn print_workloads(name: Option<&str>, workloads: &Workloads) -> Resu
         print(&format!(
             "\n`{} workloads NAME` shows its messages and what its checker requires.\nThe official challenges, in \
              order: {}.",
-            this_program(),
+            own_program_name(),
             CHALLENGE_WORKLOADS.join(", ")
         ));
         return Ok(0);
     };
-    let workload = workloads.find(name).map_err(usage)?;
+    let workload = workloads.find(name).map_err(usage_error)?;
     print(workload.protocol().trim_end());
     if let Some(next) = next_steps(workload.name()) {
         print(&format!("\n## Next\n\n{next}"));
@@ -82,7 +82,7 @@ pub(super) fn print_services(name: Option<&str>) -> Result<u8> {
         return Ok(0);
     };
     if !NAMES.contains(&name) {
-        return Err(usage(unknown("service", name, &NAMES)));
+        return Err(usage_error(unknown("service", name, &NAMES)));
     }
     print(service_documentation(name).trim_end());
     Ok(0)

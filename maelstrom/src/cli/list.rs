@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::console::{missing_store_message, print};
-use super::usage;
+use super::usage_error;
 use crate::report::{RunDirectory, find_runs};
 use crate::results::StoredRun;
 use crate::views::list;
@@ -28,7 +28,7 @@ pub(super) struct ListOptions {
 
 pub(super) fn run(options: &ListOptions) -> Result<u8> {
     if !options.store.is_dir() {
-        return Err(usage(missing_store_message(&options.store)));
+        return Err(usage_error(missing_store_message(&options.store)));
     }
     let limit = match options.number {
         0 => usize::MAX,

@@ -11,7 +11,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::console::print;
-use super::usage;
+use super::usage_error;
 use crate::Workbench;
 use crate::live::Live;
 use crate::net::{Body, body_text};
@@ -67,24 +67,24 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         at,
     } = options;
     let (config, reporting) = args.into_parts();
-    reject_batch_options(&config, &reporting).map_err(usage)?;
+    reject_batch_options(&config, &reporting).map_err(usage_error)?;
     if from.is_none() && config.bin.is_none() {
-        return challenge::run(&config, port, workbench).map_err(usage);
+        return challenge::run(&config, port, workbench).map_err(usage_error);
     }
     let (config, prefix) = match from.zip(at) {
-        Some((from, at)) => resume_config(config, &from, at).map_err(usage)?,
+        Some((from, at)) => resume_config(config, &from, at).map_err(usage_error)?,
         None => (config, None),
     };
     let options = with_default_model(config);
     let spec = options
         .resolve(workbench)
         .and_then(validate_for_live)
-        .map_err(usage)?;
+        .map_err(usage_error)?;
     if spec.config.is_simulated() {
         return simulated::run(&spec, &reporting, port);
     }
     let (live, commands) = Live::start(&spec.workload, &spec.settings, port)?;
-    let base_url = live.address();
+    let base_url = live.page_url();
     print(&format!(
         "The cluster runs until Ctrl-C. Watch it at\n\n  {base_url}/\n\nor ask a node:\n\n  curl {base_url}/nodes/{} \
          -d '{}'\n",
@@ -104,7 +104,7 @@ pub(super) fn run(options: LiveOptions, workbench: &Workbench) -> Result<u8> {
         Some(session),
     );
     let finished = finished.map(CheckedRun::write_files);
-    live.end(match &finished {
+    live.publish_final_verdict(match &finished {
         Ok(finished) => json!({
             "verdict": finished.results.verdict().name(),
             "explanation": finished.results.explanation(),

@@ -12,13 +12,13 @@ use eddy_bench::text::shortened;
 use eddy_bench::trace::{LogLine, StateLog};
 
 use super::console::stale_link_warning;
-use super::usage;
+use super::usage_error;
 use crate::net::Fate;
 use crate::report::{
-    MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_messages, read_table,
+    MESSAGES_FILE, MessageRow, MessageTable, RunDirectory, read_message_log, read_messages,
 };
 use crate::table::LINE_WIDTH;
-use crate::views::messages::{Entry, fate, seconds};
+use crate::views::messages::{Entry, delivery_status, micros_to_secs};
 
 #[derive(Args, Clone)]
 pub(super) struct MessagesOptions {
@@ -81,17 +81,17 @@ pub(super) fn run(options: &MessagesOptions) -> Result<u8> {
     let (directory, table) = if path.is_file() {
         (
             path.parent().unwrap_or(Path::new("")),
-            Some(read_table(path)?),
+            Some(read_message_log(path)?),
         )
     } else {
         // The history is needed only to read the message journal of a Maelstrom run. Ignore a read error, because a run
         // that aborted early has no history.
         let run = RunDirectory::open(path);
-        let history = run.is_maelstroms().then(|| run.history().ok()).flatten();
+        let history = run.is_maelstrom_run().then(|| run.history().ok()).flatten();
         (path, read_messages(path, &history.unwrap_or_default())?)
     };
     let Some(table) = table else {
-        return Err(usage(format_args!(
+        return Err(usage_error(format_args!(
             "there is no {}: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
             path.join(MESSAGES_FILE).display()
         )));
@@ -274,7 +274,7 @@ impl MessagesOptions {
 
     /// Returns whether a time is in the range given by `--from` and `--to`.
     fn is_in_time_range(&self, at_us: i64) -> bool {
-        let time_secs = seconds(at_us);
+        let time_secs = micros_to_secs(at_us);
         self.from.is_none_or(|from| time_secs >= from) && self.to.is_none_or(|to| time_secs < to)
     }
 }
@@ -283,7 +283,7 @@ impl MessagesOptions {
 /// `lost`.
 fn matching_fates(row: &MessageRow) -> Vec<&'static str> {
     let duplicated = row.is_duplicated.then_some(Fate::Duplicated.name());
-    iter::once(fate(row)).chain(duplicated).collect()
+    iter::once(delivery_status(row)).chain(duplicated).collect()
 }
 
 #[cfg(test)]

@@ -26,10 +26,10 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 
 use crate::Workbench;
-use crate::exit::{EXIT_CRASH, EXIT_USAGE, Usage, usage};
+use crate::exit::{EXIT_CRASH, EXIT_USAGE, UsageError, usage_error};
 use crate::run::{as_maelstrom, console, housekeeping};
 use crate::spec::args::{with_workload_options, workload_option_values};
-use crate::table::aligned;
+use crate::table::align_columns;
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::terminal;
 
@@ -179,7 +179,7 @@ fn print_help_or_error(error: &clap::Error) -> ExitCode {
         eprint_line(error.to_string().trim_end());
         return ExitCode::from(EXIT_USAGE);
     }
-    terminal::note_write(error.print());
+    terminal::record_write_result(error.print());
     ExitCode::SUCCESS
 }
 
@@ -216,7 +216,7 @@ fn execute(cli: Cli, workbench: &Workbench) -> ExitCode {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             eprint_line(format_args!("eddy: {error:#}"));
-            ExitCode::from(if error.is::<Usage>() {
+            ExitCode::from(if error.is::<UsageError>() {
                 EXIT_USAGE
             } else {
                 EXIT_CRASH
@@ -277,7 +277,7 @@ fn help_template(cli: &clap::Command) -> String {
     }
     format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n{}\nOptions:\n{{options}}{{after-help}}",
-        aligned(&lines)
+        align_columns(&lines)
     )
 }
 

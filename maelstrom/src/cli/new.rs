@@ -9,8 +9,8 @@ use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
 
 use super::console::print;
-use super::usage;
-use crate::table::aligned;
+use super::usage_error;
+use crate::table::align_columns;
 use rust::Source;
 
 #[derive(Args)]
@@ -95,12 +95,12 @@ impl Language {
 pub(super) fn run(options: &NewOptions) -> Result<u8> {
     let directory = &options.directory;
     if directory.exists() {
-        return Err(usage(format_args!(
+        return Err(usage_error(format_args!(
             "{} already exists",
             directory.display()
         )));
     }
-    let starter = options.lang.starter(options).map_err(usage)?;
+    let starter = options.lang.starter(options).map_err(usage_error)?;
     for (name, text) in &starter.files {
         let file = directory.join(name);
         let parent = file.parent().unwrap_or(directory);
@@ -134,7 +134,7 @@ fn next_steps(directory: &Path, starter: &Starter) -> String {
         .chain(&suggestions)
         .map(|(command, purpose)| vec![format!("  {command}"), format!("# {purpose}")])
         .collect();
-    text += &aligned(&lines);
+    text += &align_columns(&lines);
     text.trim_end().to_owned()
 }
 

@@ -10,14 +10,14 @@ use eddy_bench::stderr::eprint_line;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
-use super::usage;
+use super::usage_error;
 use crate::Workbench;
 use crate::exit::EXIT_CRASH;
 use crate::harness::{Harness, Task};
 use crate::results::{Bench, Reference, SuiteResult};
 use crate::spec::{Seeds, TestSpec};
 use crate::suite::{Suite, directory_of_eddy};
-use crate::views::conditions;
+use crate::views::describe_conditions;
 use crate::views::json::write_file;
 use crate::views::ranking::Ranking;
 
@@ -69,11 +69,11 @@ pub(super) struct RankOptions {
 }
 
 pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
-    let suites = Reference::ranked_suites(&options.challenge).map_err(usage)?;
+    let suites = Reference::ranked_suites(&options.challenge).map_err(usage_error)?;
     let suite = &suites[0];
     let steps = Reference::for_suite(suite);
-    let seeds = seed_count(options, &steps[0]).map_err(usage)?;
-    let tasks = build_tasks(options, suite, &steps, seeds, workbench).map_err(usage)?;
+    let seeds = seed_count(options, &steps[0]).map_err(usage_error)?;
+    let tasks = build_tasks(options, suite, &steps, seeds, workbench).map_err(usage_error)?;
     let mut results = Vec::new();
     if !tasks.is_empty() {
         let harness = Harness::choose(&tasks, options.harness.request(options.bench), workbench)?;
@@ -88,8 +88,9 @@ pub(super) fn run(options: &RankOptions, workbench: &Workbench) -> Result<u8> {
                 .map(|step| step.to_result(suite, seeds as usize)),
         );
     }
-    let test = TestSpec::parse(suite.options.iter().map(Into::into), workbench).map_err(usage)?;
-    let mut conditions = conditions(&test);
+    let test =
+        TestSpec::parse(suite.options.iter().map(Into::into), workbench).map_err(usage_error)?;
+    let mut conditions = describe_conditions(&test);
     if let Some(topology) = &options.harness.topology {
         let qualifier = if options.measure { "" } else { " for yours" };
         conditions += &format!(", topology {topology}{qualifier}");
@@ -141,7 +142,7 @@ fn build_tasks(
         Command::new(program, Vec::new())?;
         let suite = Suite {
             name,
-            ..suite.for_program_with(args)
+            ..suite.adapt_to_program(args)
         };
         let mut task = Task::new(suite, program, workbench)?;
         task.config.test_count = options.harness.seeds.is_none().then_some(seeds);

@@ -8,14 +8,14 @@ use eddy_bench::stderr::eprint_line;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
-use super::usage;
+use super::usage_error;
 use crate::Workbench;
 use crate::exit::exit_code;
 use crate::harness::{Harness, Task};
 use crate::programs::{Program, Programs, Terminal};
 use crate::results::Bench;
 use crate::suite::Suite;
-use crate::views::scorecard::Card;
+use crate::views::scorecard::Scorecard;
 
 const EXAMPLES: &str = "\
 Run it in the root of your repository, after your usual build. It starts only files that are clearly nodes, such as
@@ -64,8 +64,8 @@ pub(super) struct ScorecardOptions {
 }
 
 pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u8> {
-    let challenges = selected_challenges(options).map_err(usage)?;
-    let tasks = build_tasks(options, &challenges, workbench).map_err(usage)?;
+    let challenges = selected_challenges(options).map_err(usage_error)?;
+    let tasks = build_tasks(options, &challenges, workbench).map_err(usage_error)?;
     let harness = Harness::choose(&tasks, options.harness.request(options.bench), workbench)?;
     eprint_line(&harness.announcement);
     let results = harness.run()?;
@@ -73,7 +73,7 @@ pub(super) fn run(options: &ScorecardOptions, workbench: &Workbench) -> Result<u
     let program_names = challenges
         .into_iter()
         .map(|(suite, program)| (suite, program.map(|program| program.name)));
-    let card = Card::new(program_names, results);
+    let card = Scorecard::new(program_names, results);
     print(&if options.json {
         format!("{:#}", card.to_json())
     } else if options.markdown {
@@ -95,9 +95,11 @@ fn build_tasks(
         .ok()
         .filter(|_| options.bench != Some(Bench::Maelstrom));
     let tasks = challenges.iter().filter_map(|(suite, program)| {
-        let (program, args) = program.as_ref()?.started_in(node_directory.as_deref());
+        let (program, args) = program
+            .as_ref()?
+            .command_line_from(node_directory.as_deref());
         Some(Task::new(
-            suite.for_program_with(&args),
+            suite.adapt_to_program(&args),
             &program,
             workbench,
         ))
@@ -121,7 +123,7 @@ fn selected_challenges(options: &ScorecardOptions) -> Result<Vec<(Suite, Option<
         }
         suites.retain(|suite| selected.iter().any(|other| other.name == suite.name));
     }
-    let selection = programs.select(&suites, Terminal::of_user())?;
+    let selection = programs.select(&suites, Terminal::if_interactive())?;
     if !selection.notes.is_empty() {
         eprint_line(&selection.notes);
     }

@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::console::{missing_store_message, print};
-use super::usage;
+use super::usage_error;
 use crate::http::{Hosts, Request, Response, Server, Site};
 use crate::report::Browser;
 use eddy_bench::host::Interrupts;
@@ -29,7 +29,7 @@ pub(super) struct ServeOptions {
 pub(super) fn run(options: &ServeOptions) -> Result<u8> {
     let ServeOptions { host, port, store } = options;
     if !store.is_dir() {
-        return Err(usage(missing_store_message(store)));
+        return Err(usage_error(missing_store_message(store)));
     }
     // In a container, Eddy may be PID 1, which ignores signals that have no handler. `Interrupts::watch` installs a
     // handler, which remains in place after the returned guard is dropped.
@@ -41,7 +41,7 @@ pub(super) fn run(options: &ServeOptions) -> Result<u8> {
         store.display(),
         server.address()
     ));
-    let hosts = Hosts::of_server(host, server.address());
+    let hosts = Hosts::for_server(host, server.address());
     server.run(HostCheckedSite { hosts, browser });
     Ok(0)
 }

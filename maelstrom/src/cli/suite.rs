@@ -12,10 +12,10 @@ use jiff::ZonedDateTime;
 
 use super::console::print;
 use super::harness_options::HarnessOptions;
-use super::usage;
+use super::usage_error;
 use crate::Workbench;
 use crate::exit::{EXIT_CRASH, exit_code};
-use crate::harness::{Harness, Purpose, Request, Storage, Task};
+use crate::harness::{Harness, Purpose, RunPreferences, Storage, Task};
 use crate::history::read_text;
 use crate::programs::expand_home;
 use crate::results::{Bench, SuiteResult};
@@ -134,18 +134,18 @@ fn split_extra_args(words: &[String]) -> (Vec<String>, Vec<String>) {
 }
 
 pub(super) fn run(options: &SuiteOptions, workbench: &Workbench) -> Result<u8> {
-    let tasks = build_tasks(options, workbench).map_err(usage)?;
+    let tasks = build_tasks(options, workbench).map_err(usage_error)?;
     let benches = options
         .bench
         .into_iter()
         .flat_map(BenchOption::benches)
         .copied();
-    let request = Request {
+    let request = RunPreferences {
         is_thorough: true,
         ..options.harness.request(benches)
     };
     let harness = Harness::choose(&tasks, request, workbench)?;
-    check_programs(options, &tasks).map_err(usage)?;
+    check_programs(options, &tasks).map_err(usage_error)?;
     for problem in harness.ineffective_options() {
         eprint_line(format_args!("warning: {problem}"));
     }
@@ -180,16 +180,16 @@ fn run_and_print(harness: &Harness) -> Result<Vec<SuiteResult>> {
         .jobs
         .iter()
         .map(|job| SuiteResult::new(job.suite.clone(), job.bench, Vec::new()));
-    let mut rows = suites::Rows::new(planned_results.collect());
+    let mut rows = suites::RowPrinter::new(planned_results.collect());
     let mut print_row = |job_index: usize, result: &SuiteResult| {
-        rows.add(job_index, result).lines().for_each(print);
+        rows.add_result(job_index, result).lines().for_each(print);
     };
     let results = harness.run_each(&mut print_row)?;
     // After an interruption, also print the rows of the unfinished suites.
     for (job_index, result) in results.iter().enumerate() {
         print_row(job_index, result);
     }
-    print(&format!("\n{}", suites::ending(&results)));
+    print(&format!("\n{}", suites::format_footer(&results)));
     Ok(results)
 }
 
@@ -213,7 +213,7 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
     overrides.node_args.append(&mut node_args);
     overrides.test_count = options.repeat.or(overrides.test_count);
     let directory = bin_dir(options)?;
-    let featured_index = suites::featured(&suites);
+    let featured_index = suites::featured_suite_index(&suites);
     let build_task = |(index, suite): (usize, Suite)| {
         // Storing a run costs more than simulating it, and people rarely open the reports of our own solution. For that
         // solution, store a passing run only if `--json` is set, or for the featured suite, whose report is linked
@@ -231,7 +231,7 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
             .unwrap_or_else(|| directory.join(expand_home(suite.bin.clone())));
         Ok(Task {
             purpose: Purpose::Assess(storage),
-            ..Task::new(suite, &program, workbench)?.with(overrides.clone())
+            ..Task::new(suite, &program, workbench)?.with_overrides(overrides.clone())
         })
     };
     let tasks = suites.into_iter().enumerate().map(build_task);
@@ -252,7 +252,7 @@ fn selected_suites(options: &SuiteOptions) -> Result<Vec<Suite>> {
         }
     };
     if let (Some(name), true) = (name, options.exact) {
-        suites.retain(|suite| suite.is_called(name));
+        suites.retain(|suite| suite.has_name(name));
         if suites.is_empty() {
             bail!("{name} is a group, not a suite: run it without --exact");
         }
@@ -291,7 +291,7 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::suite::{GoalUse, ONE_FILE_ARGS};
+    use crate::suite::{GoalPolicy, ONE_FILE_ARGS};
 
     #[derive(Parser)]
     struct CommandLine {
@@ -310,11 +310,11 @@ mod tests {
         assert_eq!(tasks.len(), 5);
         for Task { suite, config, .. } in tasks {
             assert_eq!(config.program(), Path::new("./mine"));
-            assert!(suite.args.is_empty() && suite.goal_use == GoalUse::Waived);
+            assert!(suite.args.is_empty() && suite.goal_policy == GoalPolicy::Waived);
         }
         let bundled_suite = tasks_of("3e -- --seed 7").remove(0).suite;
         assert_eq!(bundled_suite.args, Suite::named("3e").unwrap()[0].args);
-        assert!(bundled_suite.goal_use.is_enforced());
+        assert!(bundled_suite.goal_policy.is_enforced());
     }
 
     #[test]
@@ -336,7 +336,7 @@ mod tests {
             let Task { suite, config, .. } = tasks_of(line).remove(0);
             assert_eq!(suite.args, ["--strategy", "star"], "{line}");
             assert_eq!(config.rate, Some(7.0), "{line}");
-            assert!(suite.goal_use == GoalUse::Waived, "{line}");
+            assert!(suite.goal_policy == GoalPolicy::Waived, "{line}");
         }
         let jobs = tasks_of("jobs -- --policy=random").remove(0).suite;
         assert_eq!(jobs.args, ["--policy=random"]);

@@ -7,11 +7,11 @@ use clap::Args;
 use eddy_bench::traffic::{NET_JOURNAL, Traffic};
 
 use super::console::print;
-use super::usage;
+use super::usage_error;
 use crate::check::Verdict;
 use crate::report::{MESSAGES_FILE, RunDirectory, RunState, read_messages};
 use crate::results::{Load, StoredRun};
-use crate::spec::challenges_of;
+use crate::spec::matching_challenges;
 use crate::views::traffic::Report;
 
 const EXAMPLES: &str = "\
@@ -34,17 +34,17 @@ pub(super) struct TrafficOptions {
 pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     let directory = RunDirectory::open(&options.run);
     let Some(record) = directory.record()? else {
-        return Err(usage(format_args!(
+        return Err(usage_error(format_args!(
             "there is no run at {}: expected the directory of a run, such as store/latest; `eddy list` shows the runs",
             options.run.display()
         )));
     };
     if let (false, Some(problem)) = (directory.has_history(), fatal_problem(&directory)) {
-        return Err(usage(problem));
+        return Err(usage_error(problem));
     }
     let history = directory.history()?;
-    let Some(table) = read_messages(&options.run, &history).map_err(usage)? else {
-        return Err(usage(format_args!(
+    let Some(table) = read_messages(&options.run, &history).map_err(usage_error)? else {
+        return Err(usage_error(format_args!(
             "{} has no messages: expected Eddy's {MESSAGES_FILE} or Maelstrom's {NET_JOURNAL}",
             options.run.display()
         )));
@@ -55,9 +55,9 @@ pub(super) fn run(options: &TrafficOptions) -> Result<u8> {
     let report = Report {
         record: &record,
         traffic: &traffic,
-        challenges: challenges_of(&record),
+        challenges: matching_challenges(&record),
         problem: fatal_problem(&directory),
-        overload: Load::of_run(&options.run).filter(|load| load.is_busy()),
+        overload: Load::read_from_run(&options.run).filter(|load| load.is_overloaded()),
         is_invalid: result.and_then(|result| result.verdict()) == Some(Verdict::Invalid),
     };
     print(&if options.json {
@@ -79,7 +79,7 @@ fn fatal_problem(directory: &RunDirectory) -> Option<String> {
     }
     // Maelstrom stops reading a node's output after a malformed line, whereas Eddy continues.
     let first_warning = directory
-        .is_maelstroms()
+        .is_maelstrom_run()
         .then(|| directory.warnings())?
         .into_iter()
         .next()?;

@@ -30,7 +30,7 @@ impl Challenge {
             "a challenge names its nodes itself: use --node-count, or -w instead of the challenge"
         );
         let build_task = |suite: &Suite| {
-            let mut task = Task::new(suite.for_program_with(&[]), overrides.program(), workbench)?;
+            let mut task = Task::new(suite.adapt_to_program(&[]), overrides.program(), workbench)?;
             ensure!(
                 overrides.workload.is_none() || overrides.workload == task.config.workload,
                 "{} is not a test of the workload {}: leave out one of the two",
@@ -44,7 +44,7 @@ impl Challenge {
         if !overrides.swarm {
             return Ok(tasks
                 .into_iter()
-                .map(|task| task.with(overrides.clone()))
+                .map(|task| task.with_overrides(overrides.clone()))
                 .collect());
         }
         let conflicts = [

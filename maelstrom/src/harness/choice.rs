@@ -9,12 +9,12 @@ use super::Task;
 use super::job::Job;
 use super::maelstrom::{self, Maelstrom, Origin};
 use crate::Workbench;
-use crate::exit::usage;
+use crate::exit::usage_error;
 use crate::results::Bench;
 
 /// A command's preferences for running its tasks.
 #[derive(Clone, Debug, Default)]
-pub struct Request {
+pub struct RunPreferences {
     /// The harnesses given with `--bench`. If empty, [`Harness::choose`] picks one.
     pub benches: Vec<Bench>,
     /// The maximum number of concurrent runs, if the user set one.
@@ -34,7 +34,7 @@ pub struct Harness {
     /// One job for each combination of task and harness, in the same order as the results.
     pub jobs: Vec<Job>,
     pub(super) maelstrom: Option<Maelstrom>,
-    pub(super) request: Request,
+    pub(super) request: RunPreferences,
 }
 
 impl Harness {
@@ -44,19 +44,23 @@ impl Harness {
     /// # Errors
     ///
     /// Returns a usage error if the requested harness cannot run here or does not support an option.
-    pub fn choose(tasks: &[Task], request: Request, workbench: &Workbench) -> Result<Harness> {
-        let benches = requested_benches(tasks, &request).map_err(usage)?;
+    pub fn choose(
+        tasks: &[Task],
+        request: RunPreferences,
+        workbench: &Workbench,
+    ) -> Result<Harness> {
+        let benches = requested_benches(tasks, &request).map_err(usage_error)?;
         if benches.is_empty() {
-            Harness::by_default(tasks, request, workbench).map_err(usage)
+            Harness::by_default(tasks, request, workbench).map_err(usage_error)
         } else {
-            Harness::as_requested(&benches, tasks, request, workbench).map_err(usage)
+            Harness::as_requested(&benches, tasks, request, workbench).map_err(usage_error)
         }
     }
 
     fn as_requested(
         benches: &[Bench],
         tasks: &[Task],
-        request: Request,
+        request: RunPreferences,
         workbench: &Workbench,
     ) -> Result<Harness> {
         if benches.contains(&Bench::Simulated) {
@@ -79,7 +83,11 @@ impl Harness {
         })
     }
 
-    fn by_default(tasks: &[Task], request: Request, workbench: &Workbench) -> Result<Harness> {
+    fn by_default(
+        tasks: &[Task],
+        request: RunPreferences,
+        workbench: &Workbench,
+    ) -> Result<Harness> {
         let maelstrom = default_maelstrom(tasks, &request)?;
         let simulator = SupervisedHost::check_available();
         let eddy = if simulator.is_ok() {
@@ -125,7 +133,7 @@ impl Harness {
 }
 
 /// Returns the harnesses that the user requested, with `--bench` or with an option that needs simulation.
-fn requested_benches(tasks: &[Task], request: &Request) -> Result<Vec<Bench>> {
+fn requested_benches(tasks: &[Task], request: &RunPreferences) -> Result<Vec<Bench>> {
     if !tasks.iter().any(|task| task.config.is_simulated()) {
         return Ok(request.benches.clone());
     }
@@ -144,7 +152,10 @@ fn requested_benches(tasks: &[Task], request: &Request) -> Result<Vec<Bench>> {
 
 /// Decides whether Maelstrom is the default harness. The inner result is either the Maelstrom installation, or the
 /// reason why Eddy runs the tasks instead. The outer error means that Maelstrom is configured but unusable.
-fn default_maelstrom(tasks: &[Task], request: &Request) -> Result<Result<Maelstrom, String>> {
+fn default_maelstrom(
+    tasks: &[Task],
+    request: &RunPreferences,
+) -> Result<Result<Maelstrom, String>> {
     let prefer_eddy = |reason: &str| Ok(Err(reason.to_owned()));
     if !request.is_thorough || tasks.iter().any(|task| task.config.swarm) {
         return prefer_eddy("it is fast and replays exactly (--bench eddy runs in real time)");

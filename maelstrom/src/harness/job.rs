@@ -9,14 +9,14 @@ use eddy_bench::host::Interrupted;
 use serde_json::json;
 
 use super::maelstrom::{self, Maelstrom};
-use super::{Purpose, Request, SeedList, Task, purpose};
+use super::{Purpose, RunPreferences, SeedList, Task, purpose};
 use crate::Workbench;
-use crate::results::{Bench, Ending, Load, Metric, RunResult, SuiteResult};
+use crate::results::{Bench, Load, Metric, RunResult, RunTermination, SuiteResult};
 use crate::run;
 use crate::seed::Seed;
 use crate::simulation::ShardResult;
 use crate::spec::{Seeds, TestConfig, TestSpec, command_line_without_seed};
-use crate::suite::{GoalUse, Suite};
+use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
 /// A run with a message limit aborts when it exceeds this many messages per operation. Fly.io's highest limit is 30.
@@ -38,7 +38,7 @@ pub struct Job {
     pub spec: TestSpec,
     pub bench: Bench,
     /// The reason why the harness skips the task, if any.
-    pub skipped: Option<String>,
+    pub skip_reason: Option<String>,
     pub purpose: Purpose,
     pub seeds: SeedList,
 }
@@ -49,7 +49,12 @@ impl Job {
     /// # Errors
     ///
     /// Returns an error if the options conflict, or if the harness does not support one of them.
-    pub fn new(task: &Task, bench: Bench, request: &Request, workbench: &Workbench) -> Result<Job> {
+    pub fn new(
+        task: &Task,
+        bench: Bench,
+        request: &RunPreferences,
+        workbench: &Workbench,
+    ) -> Result<Job> {
         let Task {
             suite,
             config,
@@ -74,10 +79,10 @@ impl Job {
             ..config.clone()
         };
         let mut spec = config.resolve(workbench).map_err(with_suite_name)?;
-        spec.official = spec.challenges();
+        spec.official_suites = spec.challenges();
         // Limit the messages only in an official test. With other options, such as a lower rate, high msgs/op does not
         // imply flooding.
-        let is_official = !spec.official.is_empty();
+        let is_official = !spec.official_suites.is_empty();
         if !request.is_thorough && is_official && suite.limits.contains_key(&Metric::MsgsPerOp) {
             spec.message_limit =
                 Some((ABORT_MSGS_PER_OP * expected_operations(&spec.settings)) as u64);
@@ -85,7 +90,8 @@ impl Job {
         // Use several seeds only when looking for bugs, that is, for a challenge, or if the suite's performance goals
         // are waived. Other suites only measure performance. The bundled solutions are tested with many seeds
         // elsewhere, so they get several seeds here only if the test has faults.
-        let needs_several_seeds = (suite.challenge.is_some() || suite.goal_use == GoalUse::Waived)
+        let needs_several_seeds = (suite.challenge.is_some()
+            || suite.goal_policy == GoalPolicy::Waived)
             && !(suite.is_our_solution && spec.config.faults().is_empty());
         let (default_count, first_seed) = match (purpose, spec.config.seed) {
             // As in Maelstrom, each run is different unless the user gives a seed.
@@ -105,8 +111,8 @@ impl Job {
             (spec.config.seeds, spec.config.test_count) = (None, None);
         }
         let mut suite = suite.clone();
-        if bench != Bench::Simulated && suite.goal_use == GoalUse::EnforcedInSimulation {
-            suite.goal_use = GoalUse::Shown;
+        if bench != Bench::Simulated && suite.goal_policy == GoalPolicy::EnforcedInSimulation {
+            suite.goal_policy = GoalPolicy::ReportOnly;
         }
         let mut purpose = purpose.clone();
         if let Purpose::Search(strategies) = &mut purpose {
@@ -117,7 +123,7 @@ impl Job {
             suite,
             spec,
             bench,
-            skipped,
+            skip_reason: skipped,
             seeds,
         })
     }
@@ -126,7 +132,7 @@ impl Job {
     pub fn seeds(&self) -> impl Iterator<Item = Seed> {
         self.seeds
             .iter(&self.spec)
-            .take_while(|_| self.skipped.is_none())
+            .take_while(|_| self.skip_reason.is_none())
     }
 
     /// Returns the time after which no new run starts, if the seed list is unbounded.
@@ -143,9 +149,9 @@ impl Job {
     }
 
     /// Returns the test to run with a seed.
-    pub fn test_of(&self, seed: Seed) -> TestSpec {
+    pub fn test_for_seed(&self, seed: Seed) -> TestSpec {
         match &self.purpose {
-            Purpose::Search(strategies) => strategies.test_of(seed).1,
+            Purpose::Search(strategies) => strategies.test_for_seed(seed).1,
             _ => self.spec.clone(),
         }
     }
@@ -157,7 +163,7 @@ impl Job {
         is_first: bool,
         maelstrom: Option<&Maelstrom>,
     ) -> Option<RunResult> {
-        let spec = &self.test_of(seed);
+        let spec = &self.test_for_seed(seed);
         let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
             Some(maelstrom) => maelstrom.run(spec),
             None => self.purpose.perform(spec, seed, is_first),
@@ -165,13 +171,13 @@ impl Job {
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
             Err(error) if self.bench == Bench::Maelstrom => RunResult {
-                ending: Ending::HarnessError,
+                termination: RunTermination::HarnessError,
                 ..RunResult::aborted(format!("{error:#}"))
             },
             attempt => attempt.unwrap_or_else(|error| run::failed_run(spec, seed, &error)),
         };
         if self.bench != Bench::Simulated {
-            result.load = Load::now();
+            result.load = Load::current();
             if let (Some(load), Some(directory)) = (result.load, &result.directory) {
                 load.store(directory);
             }
@@ -181,7 +187,7 @@ impl Job {
         {
             let explanation = result.explanation.unwrap_or_default();
             result.explanation = Some(format!("{caveat}\n{explanation}"));
-            result.ending = Ending::NotSimulated;
+            result.termination = RunTermination::NotSimulated;
         }
         Some(result)
     }
@@ -191,7 +197,7 @@ impl Job {
         if let (Bench::Simulated, Some(seed), None) =
             (self.bench, run.seed.map(Seed), &run.directory)
         {
-            purpose::replay_and_store(&self.test_of(seed), seed, run);
+            purpose::replay_and_store(&self.test_for_seed(seed), seed, run);
         }
     }
 
@@ -204,12 +210,12 @@ impl Job {
         };
         let failure = match self.purpose {
             Purpose::Survey => result.runs.iter().position(RunResult::has_failed),
-            _ => result.witness(),
+            _ => result.failing_run_index(),
         };
         let failure = failure.map(|index| {
             let run = &result.runs[index];
             let message = run.denied_warnings.clone().or(run.explanation.clone());
-            json!({ "seed": run.seed, "message": message.or(result.shortfall(run)), "replay": run.replay })
+            json!({ "seed": run.seed, "message": message.or(result.failure_reason(run)), "replay": run.replay_command })
         });
         let shard_result = ShardResult {
             scenario: format!(
@@ -273,11 +279,16 @@ mod tests {
             .extend(options.split_whitespace().map(str::to_owned));
         let workbench = Workbench::new();
         let task = Task::new(suite, Path::new("node"), &workbench)?;
-        let task = task.with(TestConfig {
+        let task = task.with_overrides(TestConfig {
             test_count,
             ..TestConfig::default()
         });
-        let job = Job::new(&task, Bench::Simulated, &Request::default(), &workbench)?;
+        let job = Job::new(
+            &task,
+            Bench::Simulated,
+            &RunPreferences::default(),
+            &workbench,
+        )?;
         Ok(job.seeds().map(|seed| seed.0).collect())
     }
 
@@ -313,7 +324,13 @@ mod tests {
         for suite in Suite::named("all").unwrap() {
             let workbench = Workbench::new();
             let task = Task::new(suite, Path::new("node"), &workbench).unwrap();
-            let job = Job::new(&task, Bench::Simulated, &Request::default(), &workbench).unwrap();
+            let job = Job::new(
+                &task,
+                Bench::Simulated,
+                &RunPreferences::default(),
+                &workbench,
+            )
+            .unwrap();
             assert!(job.seeds().next().is_some(), "{}", job.suite.name);
             assert_eq!(job.spec.ineffective_options(), [""; 0]);
         }

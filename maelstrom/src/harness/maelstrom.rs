@@ -67,7 +67,7 @@ impl Maelstrom {
         let mut command = self.command();
         command
             .arg("test")
-            .args(options.to_words())
+            .args(options.to_args())
             .arg("--bin")
             .arg(std::path::absolute(spec.config.program())?)
             .args((!spec.config.node_args.is_empty()).then_some("--"))

@@ -17,7 +17,7 @@ mod strategies;
 mod task;
 
 pub use challenge::Challenge;
-pub use choice::{Harness, Request};
+pub use choice::{Harness, RunPreferences};
 pub use job::Job;
 pub use purpose::{Purpose, Storage};
 pub use reference::{reference_run, reference_seeds};

@@ -80,11 +80,11 @@ impl Purpose {
         let mut has_new_failure_kind = |run: &RunResult| {
             let count_before = seen_kinds.len();
             seen_kinds.extend(run.failure_kinds());
-            seen_kinds.len() > count_before && run.flaw().is_some()
+            seen_kinds.len() > count_before && run.bug_reason().is_some()
         };
         match self {
             Purpose::Assess(Storage::Nothing) | Purpose::Show(..) => Vec::new(),
-            Purpose::Assess(_) | Purpose::Search(_) => Vec::from_iter(result.witness()),
+            Purpose::Assess(_) | Purpose::Search(_) => Vec::from_iter(result.failing_run_index()),
             Purpose::Survey => (0..result.runs.len())
                 .filter(|index| has_new_failure_kind(&result.runs[*index]))
                 .collect(),

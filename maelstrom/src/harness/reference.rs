@@ -8,7 +8,7 @@ use eddy_bench::host::{NodeFactory, SimulatedHost};
 use glomers::{Context, IntoNode};
 
 use super::job::Job;
-use super::{Request, Task};
+use super::{RunPreferences, Task};
 use crate::Workbench;
 use crate::results::{Bench, Metrics, ReferenceRun, RunResult};
 use crate::seed::Seed;
@@ -23,7 +23,14 @@ fn official_job(challenge: &str) -> Job {
         .remove(0);
     let workbench = Workbench::new();
     Task::new(suite, Path::new("node"), &workbench)
-        .and_then(|task| Job::new(&task, Bench::Simulated, &Request::default(), &workbench))
+        .and_then(|task| {
+            Job::new(
+                &task,
+                Bench::Simulated,
+                &RunPreferences::default(),
+                &workbench,
+            )
+        })
         .expect("the official options fit together")
 }
 
@@ -57,9 +64,9 @@ pub fn reference_run<M: IntoNode + 'static>(
     .expect("a runtime without I/O can be built");
     let run = Run::perform(run_plan.runner_plan(), host, run_plan.summary());
     assert!(run.failure().is_none(), "{:?}", run.failure());
-    ReferenceRun::of(&RunResult {
+    ReferenceRun::from_result(&RunResult {
         seed: Some(seed),
         warnings: run.warnings().to_vec(),
-        ..RunResult::checked(Metrics::read(&run.results().to_edn(), run.history()))
+        ..RunResult::from_metrics(Metrics::read(&run.results().to_edn(), run.history()))
     })
 }

@@ -205,9 +205,9 @@ impl Series<'_> {
                 .cloned(),
         );
         SuiteResult {
-            skipped: job.skipped.clone(),
-            is_interrupted: !self.is_finished && job.skipped.is_none(),
-            is_changed: job.overrides_official_options(),
+            skip_reason: job.skip_reason.clone(),
+            is_interrupted: !self.is_finished && job.skip_reason.is_none(),
+            has_custom_options: job.overrides_official_options(),
             settings: Some(job.spec.settings.clone()),
             ..SuiteResult::new(job.suite.clone(), job.bench, runs)
         }
@@ -330,7 +330,7 @@ fn core_share(job: &Job, seed: Seed, cores: usize) -> f64 {
         (Purpose::Show(..), _) | (_, Bench::Maelstrom) => f64::INFINITY,
         (_, Bench::Simulated) => 1.0,
         (_, Bench::Eddy) => {
-            let settings = job.test_of(seed).settings;
+            let settings = job.test_for_seed(seed).settings;
             let nodes = settings.nodes.len() as f64;
             let work = settings.rate * (1.0 + WORK_PER_NODE * nodes);
             let file_limit_share = cores as f64 * nodes / nodes_max(cores) as f64;

@@ -13,7 +13,7 @@ use eddy_bench::stderr::eprint_line;
 
 use super::{Purpose, Task, overload, purpose};
 use crate::Workbench;
-use crate::results::{Bench, Ending, Outcome, RunResult};
+use crate::results::{Bench, Outcome, RunResult, RunTermination};
 use crate::run;
 use crate::seed::Seed;
 use crate::spec::{RunPlan, TestConfig, TestSpec};
@@ -56,7 +56,7 @@ impl Task {
         let resolve = |config| {
             force_simulation
                 .clone()
-                .over(self.clone().with(config).config)
+                .layered_over(self.clone().with_overrides(config).config)
                 .resolve(workbench)
                 .map_err(Error::msg)
         };
@@ -73,14 +73,20 @@ impl Task {
         for &strategy in requirements.rotation() {
             rotation.push((
                 strategy,
-                resolve(overrides.clone().over(requirements.config(strategy)))?,
+                resolve(
+                    overrides
+                        .clone()
+                        .layered_over(requirements.config(strategy)),
+                )?,
             ));
         }
         // In the control run, the strategy's options take precedence, because the user's rate and time limit may be too
         // low to reach a verdict.
         let control = resolve(TestConfig {
             swarm: false,
-            ..requirements.config(Strategy::NoFaults).over(overrides)
+            ..requirements
+                .config(Strategy::NoFaults)
+                .layered_over(overrides)
         })?;
         // Drop the suite's limits on latency and messages, because they apply only with the official options.
         self.suite.limits.clear();
@@ -112,7 +118,7 @@ impl Strategies {
     }
 
     /// Returns the strategy and the test to run with a seed.
-    pub fn test_of(&self, seed: Seed) -> (Strategy, TestSpec) {
+    pub fn test_for_seed(&self, seed: Seed) -> (Strategy, TestSpec) {
         let rotation_index = seed.0.wrapping_sub(1) % self.rotation.len() as u64;
         let (strategy, mut spec) = self.rotation[rotation_index as usize].clone();
         spec.config.preempt |= spec.config.simulate
@@ -136,7 +142,7 @@ impl Strategies {
         if control_run.is_discarded() {
             return Ok(control_run);
         }
-        if control_run.outcome() == Outcome::Passed || control_run.is_only_late() {
+        if control_run.outcome() == Outcome::Passed || control_run.has_only_late_values() {
             return Ok(result);
         }
         if control.config.simulate {
@@ -164,8 +170,8 @@ impl Strategies {
         let mut result = with_swarm_flag(run::result_of(spec, seed, &run));
         result.virtual_time = Duration::ZERO;
         if has_stalled && result.outcome() != Outcome::Passed {
-            result.ending = Ending::Overloaded;
-        } else if result.flaw().is_some() {
+            result.termination = RunTermination::Overloaded;
+        } else if result.bug_reason().is_some() {
             // Only the first bug is reported, so only its run is stored and becomes `store/latest`.
             if self.is_canceled.swap(true, Ordering::Relaxed) {
                 return Err(Interrupted.into());

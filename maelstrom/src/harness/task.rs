@@ -39,7 +39,7 @@ impl Task {
     }
 
     /// Returns the task with `overrides` applied to the suite's options.
-    pub fn with(mut self, overrides: TestConfig) -> Task {
+    pub fn with_overrides(mut self, overrides: TestConfig) -> Task {
         // A node that is killed or paused cannot answer, so no program could meet the suite's availability requirement.
         if overrides.stops_nodes() && !self.config.stops_nodes() {
             self.config.availability = None;
@@ -47,7 +47,7 @@ impl Task {
             self.suite.goals.remove(&Metric::Ok);
         }
         self.suite.args.extend_from_slice(&overrides.node_args);
-        self.config = overrides.over(self.config);
+        self.config = overrides.layered_over(self.config);
         self
     }
 }

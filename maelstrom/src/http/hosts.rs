@@ -26,7 +26,7 @@ pub(crate) enum Hosts {
 
 impl Hosts {
     /// Returns the accepted hosts for a server that was configured with the host `name` and is bound to `address`.
-    pub fn of_server(name: &str, address: SocketAddr) -> Hosts {
+    pub fn for_server(name: &str, address: SocketAddr) -> Hosts {
         if address.ip().is_loopback() {
             Hosts::Local(name.to_owned())
         } else {
@@ -66,7 +66,7 @@ impl Hosts {
         let mut hosts = request.headers().get_all(HOST).into_iter();
         match (hosts.next().map(|host| host.to_str()), hosts.next()) {
             (Some(Ok(host)), None) if self.accepts(host) => Ok(()),
-            _ => Err(Response::refusal(
+            _ => Err(Response::text_error(
                 403,
                 "The request needs one Host header that names this server. Use the address that Eddy printed.",
             )),
@@ -82,7 +82,7 @@ mod tests {
         let request = (hosts.iter()).fold(Request::get("/"), |request, host| {
             request.header(HOST, *host)
         });
-        let accepted_hosts = Hosts::of_server("laptop", address.parse().unwrap());
+        let accepted_hosts = Hosts::for_server("laptop", address.parse().unwrap());
         accepted_hosts.admit(&request.body(()).unwrap()).is_ok()
     }
 

@@ -12,7 +12,7 @@ impl Response {
 
     pub fn body(&self) -> &[u8] {
         match self.0.body() {
-            Body::Whole(body) => body,
+            Body::Full(body) => body,
             Body::Events(_) => panic!("an event stream has no fixed body"),
         }
     }
@@ -24,7 +24,7 @@ struct EchoSite;
 impl Site for EchoSite {
     fn admit<'a>(&self, request: &'a Request<()>) -> Result<&'a str, Response> {
         match request.uri().path() {
-            "/foreign" => Err(Response::refusal(403, "no")),
+            "/foreign" => Err(Response::text_error(403, "no")),
             path => Ok(path),
         }
     }
@@ -32,7 +32,7 @@ impl Site for EchoSite {
     fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response {
         let body = String::from_utf8_lossy(body);
         if path == "/events" {
-            return Response::events(Countdown(3));
+            return Response::event_stream(Countdown(3));
         }
         let text = format!("{} {} {body}", request.method(), request.uri());
         Response::text(text)

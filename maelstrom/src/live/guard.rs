@@ -40,7 +40,7 @@ impl Guard {
             // A header value that is not valid text becomes empty, and so never matches this server.
             headers_with_name.map(|value| value.to_str().unwrap_or_default())
         };
-        let reject = |reason| Err(Response::refusal(403, reason));
+        let reject = |reason| Err(Response::text_error(403, reason));
         let hosts = Hosts::Exactly(self.port);
         hosts.admit(request)?;
         let is_same_origin = |origin: &str| {

@@ -30,12 +30,14 @@ use anyhow::Result;
 use serde_json::Value as Json;
 
 pub use simulated::play;
-pub(crate) use simulated::{PageData, RunParameters, RunRequest, play_with, show};
+pub(crate) use simulated::{
+    PageData, RunParameters, RunRequest, serve_cluster_page, serve_simulation,
+};
 pub(crate) use updates::Reporter;
 
 use self::updates::now;
 use crate::http::Server;
-use crate::steering::{Given, Person};
+use crate::steering::{InteractiveSteering, IssuedCommand};
 use crate::workload::{AnyWorkload, Settings};
 use guard::Guard;
 use state::State;
@@ -52,7 +54,7 @@ pub(crate) struct Live {
     workload: AnyWorkload,
     settings: Settings,
     guard: Guard,
-    commands: Sender<Given>,
+    commands: Sender<IssuedCommand>,
     /// The handle that the run uses to append to the update queue.
     pub reporter: Reporter,
     /// The run's directory, and a function that wakes the run so that it reads new commands. The cell is empty until
@@ -75,9 +77,9 @@ impl Live {
         workload: &AnyWorkload,
         settings: &Settings,
         port: u16,
-    ) -> Result<(Arc<Live>, Person)> {
+    ) -> Result<(Arc<Live>, InteractiveSteering)> {
         let server = Server::listen("127.0.0.1", port)?;
-        let (commands, command_source) = Person::new();
+        let (commands, command_source) = InteractiveSteering::new();
         let live = Arc::new(Live {
             workload: workload.clone(),
             settings: settings.clone(),
@@ -96,18 +98,18 @@ impl Live {
     }
 
     /// Returns the URL of the page. All other URLs of the cluster are relative to it.
-    pub fn address(&self) -> String {
+    pub fn page_url(&self) -> String {
         self.guard.base_url()
     }
 
     /// Registers the run's directory, and a function that wakes the run.
-    pub fn attach(&self, directory: &Path, wake: impl Fn() + Send + Sync + 'static) {
+    pub fn attach_run(&self, directory: &Path, wake: impl Fn() + Send + Sync + 'static) {
         // There is only one run, so the cell is still empty.
         let _ = self.run.set((directory.to_owned(), Box::new(wake)));
     }
 
     /// Sends the final verdict to the pages, and closes their streams.
-    pub fn end(&self, verdict: Json) {
+    pub fn publish_final_verdict(&self, verdict: Json) {
         let mut state = self.state();
         state.verdict = verdict;
         state.is_over = true;

@@ -20,7 +20,7 @@ use super::page;
 use super::updates::now;
 use crate::http::{Method, Request, Response, Site};
 use crate::report::percent_decode;
-use crate::steering::{self, Command, Given};
+use crate::steering::{self, Command, IssuedCommand};
 use eddy_bench::host::file_names;
 
 /// The number of bytes that are shown from the end of a log.
@@ -41,14 +41,16 @@ impl Site for Arc<Live> {
         let is_post = request.method() == Method::POST;
         let is_read = [Method::GET, Method::HEAD].contains(request.method());
         match segments[..] {
-            ["nodes"] | ["nodes", _] | ["commands"] if !is_post => Response::not_allowed("POST"),
+            ["nodes"] | ["nodes", _] | ["commands"] if !is_post => {
+                Response::method_not_allowed("POST")
+            }
             ["nodes"] => with_json_body(body, |body| self.send_to_next_node(body)),
             ["nodes", node] => with_json_body(body, |body| self.send_to_node(node, body)),
             ["commands"] => with_json_body(body, |body| self.handle_command(body)),
             _ => match self.handle_get(&segments, request) {
                 Some(response) if is_read => response,
-                Some(_) => Response::not_allowed("GET, HEAD"),
-                None => Response::problem(
+                Some(_) => Response::method_not_allowed("GET, HEAD"),
+                None => Response::json_error(
                     404,
                     "There is no such address; see GET /state and POST /nodes/NAME.",
                 ),
@@ -61,13 +63,13 @@ impl Live {
     /// Handles a GET request. Returns `None` if the path does not exist.
     fn handle_get(&self, segments: &[&str], request: &Request<()>) -> Option<Response> {
         Some(match segments {
-            [] => Response::with_slash(&self.guard.base_url()),
+            [] => Response::redirect_with_slash(&self.guard.base_url()),
             [""] => Response::html(page::render_page(self)),
             ["state"] => Response::json(200, &self.state().summary(now())),
             ["requests"] => Response::json(200, &json!(self.workload.requests())),
             ["schedule"] => Response::text(self.state().schedule()),
             ["nodes", node, "log"] => self.read_log_tail(node),
-            ["events"] => Response::events(self.stream.subscribe(last_event_id(request))),
+            ["events"] => Response::event_stream(self.stream.subscribe(last_event_id(request))),
             _ => return None,
         })
     }
@@ -94,24 +96,24 @@ impl Live {
                 return response;
             }
         }
-        Response::problem(503, "No node is running.")
+        Response::json_error(503, "No node is running.")
     }
 
     fn handle_command(&self, body: Json) -> Response {
         match serde_json::from_value(body) {
             Ok(command) => self.submit(command),
-            Err(error) => Response::problem(400, &format!("This is not a command: {error}")),
+            Err(error) => Response::json_error(400, &format!("This is not a command: {error}")),
         }
     }
 
     /// Submits a command to the run, and returns the command's outcome.
     fn submit(&self, command: Command) -> Response {
         if let Err(reason) = command.validate(&self.settings.nodes) {
-            return Response::problem(400, &reason);
+            return Response::json_error(400, &reason);
         }
         let (response_sender, response_receiver) = channel();
         // If the run no longer accepts commands, `response_sender` is dropped, and `recv_timeout` below fails.
-        let _ = self.commands.send(Given {
+        let _ = self.commands.send(IssuedCommand {
             command,
             answer_to: Some(response_sender),
         });
@@ -121,16 +123,16 @@ impl Live {
         match response_receiver.recv_timeout(RESPONSE_TIMEOUT) {
             Ok(steering::Response::Done) => Response::json(200, &json!({ "done": true })),
             Ok(steering::Response::Reply(body)) => Response::json(200, &body),
-            Ok(steering::Response::Refused(reason)) => Response::problem(409, &reason),
-            Ok(steering::Response::Timeout) => Response::problem(
+            Ok(steering::Response::Refused(reason)) => Response::json_error(409, &reason),
+            Ok(steering::Response::Timeout) => Response::json_error(
                 504,
                 "The node did not answer in time. The request may or may not have taken effect.",
             ),
             Err(RecvTimeoutError::Timeout) => {
-                Response::problem(504, "There was no answer within two minutes.")
+                Response::json_error(504, "There was no answer within two minutes.")
             }
             Err(RecvTimeoutError::Disconnected) => {
-                Response::problem(503, "The cluster is ending, or has ended.")
+                Response::json_error(503, "The cluster is ending, or has ended.")
             }
         }
     }
@@ -140,7 +142,7 @@ impl Live {
         let nodes = &self.settings.nodes;
         let node_index = nodes.iter().position(|name| name == node);
         let (Some((directory, _)), Some(node_index)) = (self.run.get(), node_index) else {
-            return Response::problem(404, "There is no such node.");
+            return Response::json_error(404, "There is no such node.");
         };
         let file_name = file_names(nodes).swap_remove(node_index) + ".log";
         let path = directory.join("node-logs").join(file_name);
@@ -154,7 +156,7 @@ impl Live {
         };
         match read_tail() {
             Ok(text) => Response::text(String::from_utf8_lossy(&text).into_owned()),
-            Err(error) => Response::problem(500, &format!("{}: {error}", path.display())),
+            Err(error) => Response::json_error(500, &format!("{}: {error}", path.display())),
         }
     }
 }
@@ -175,7 +177,7 @@ fn last_event_id(request: &Request<()>) -> Option<u64> {
 fn with_json_body(text: &[u8], handler: impl FnOnce(Json) -> Response) -> Response {
     match serde_json::from_slice(text) {
         Ok(body) => handler(body),
-        Err(error) => Response::problem(
+        Err(error) => Response::json_error(
             400,
             &format!("The body must be JSON, such as {{\"type\":\"read\"}}: {error}"),
         ),

@@ -68,12 +68,12 @@ impl Site for Api {
     fn answer(&self, path: &str, request: &Request<()>, body: &[u8]) -> Response {
         let is_post = request.method() == "POST";
         match path {
-            "" => Response::with_slash(&self.guard.base_url()),
+            "" => Response::redirect_with_slash(&self.guard.base_url()),
             "/" if !is_post => Response::html(self.page.clone()),
             "/run" if is_post => self.forward_request(String::from_utf8_lossy(body).into_owned()),
-            "/" => Response::not_allowed("GET, HEAD"),
-            "/run" => Response::not_allowed("POST"),
-            _ => Response::refusal(404, "There is no such address; see POST /run."),
+            "/" => Response::method_not_allowed("GET, HEAD"),
+            "/run" => Response::method_not_allowed("POST"),
+            _ => Response::text_error(404, "There is no such address; see POST /run."),
         }
     }
 }
@@ -84,8 +84,8 @@ impl Api {
         // If the request receiver is gone, the response sender is dropped, and `recv` below fails.
         let _ = self.request_sender.send((body, response_sender));
         match response_receiver.recv() {
-            Ok(response) => Response::of("application/json", response),
-            Err(_) => Response::problem(503, "Eddy is shutting down."),
+            Ok(response) => Response::with_body("application/json", response),
+            Err(_) => Response::json_error(503, "Eddy is shutting down."),
         }
     }
 }
@@ -95,7 +95,7 @@ impl Api {
 /// # Errors
 ///
 /// Returns an error if the port is in use.
-pub(crate) fn show(
+pub(crate) fn serve_cluster_page(
     page_data: &PageData,
     port: u16,
     mut handle_request: impl FnMut(&str) -> String,
@@ -174,8 +174,8 @@ pub(crate) struct RunRequest {
 ///
 /// Returns an error if the test has no simulated nodes, or if the settings are invalid for the workload.
 pub fn play(test: impl Fn() -> Test) -> Result<()> {
-    let (workload, settings) = test().setting();
-    let outcome = play_with(
+    let (workload, settings) = test().workload_and_settings();
+    let outcome = serve_simulation(
         &workload,
         &settings,
         0,
@@ -185,7 +185,7 @@ pub fn play(test: impl Fn() -> Test) -> Result<()> {
             if let Some(seed) = parameters.seed {
                 test = test.seed(seed);
             }
-            test.time_limit(secs(parameters.seconds)).watched()
+            test.time_limit(secs(parameters.seconds)).run_and_record()
         },
     );
     let (_, last_run) = outcome?;
@@ -213,7 +213,7 @@ pub(crate) struct RunParameters {
 /// # Errors
 ///
 /// Returns an error if the first run fails or the port is in use.
-pub(crate) fn play_with(
+pub(crate) fn serve_simulation(
     workload: &AnyWorkload,
     settings: &Settings,
     port: u16,
@@ -248,7 +248,7 @@ pub(crate) fn play_with(
         requests: workload.requests(),
         steps: json!([]),
     };
-    show(&page_data, port, |body| {
+    serve_cluster_page(&page_data, port, |body| {
         let request = serde_json::from_str::<RunRequest>(body).context("invalid request");
         match request.and_then(|request| compute_run(&request)) {
             Ok(run) => {

@@ -181,7 +181,7 @@ impl State {
     fn apply_operation(&mut self, operation: Operation, changes: &mut Changes) {
         self.latest_event_time = self.latest_event_time.max(operation.time);
         let Process::Client(process) = operation.process else {
-            self.faults.see(&operation);
+            self.faults.observe(&operation);
             return;
         };
         let node = self.settings.node_of(process).unwrap_or_default();

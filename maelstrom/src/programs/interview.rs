@@ -30,7 +30,7 @@ pub(crate) struct Terminal<'a> {
 
 impl Terminal<'_> {
     /// Returns a terminal on stdin and stderr, or `None` if either is redirected.
-    pub fn of_user() -> Option<Terminal<'static>> {
+    pub fn if_interactive() -> Option<Terminal<'static>> {
         (io::stdin().is_terminal() && io::stderr().is_terminal()).then(|| Terminal {
             input: Box::new(io::stdin().lock()),
             output: Box::new(io::stderr()),

@@ -11,7 +11,7 @@ use eddy_bench::names::unknown;
 
 use super::Program;
 use crate::history::read_text;
-use crate::spec::quoted;
+use crate::spec::shell_quote;
 use crate::suite::Suite;
 
 /// The name of the file that maps challenges to programs.
@@ -31,8 +31,8 @@ pub(super) fn lookup_keys(suite: &Suite) -> [&str; 3] {
 /// Returns the TOML line that assigns the program at `path` to a challenge.
 pub(super) fn format_entry(suite: &Suite, path: &str) -> String {
     let command = match path.strip_prefix("~/") {
-        Some(rest) => format!("~/{}", quoted(rest)),
-        None => quoted(path),
+        Some(rest) => format!("~/{}", shell_quote(rest)),
+        None => shell_quote(path),
     };
     format!("{} = {}", lookup_keys(suite)[0], toml::Value::from(command))
 }
@@ -103,7 +103,10 @@ impl Program {
     ///
     /// If necessary, the command is wrapped in a shell script that changes the directory first. The wrapper works with
     /// every harness, and in the commands that are printed to replay a run.
-    pub(crate) fn started_in(&self, node_directory: Option<&Path>) -> (PathBuf, Vec<String>) {
+    pub(crate) fn command_line_from(
+        &self,
+        node_directory: Option<&Path>,
+    ) -> (PathBuf, Vec<String>) {
         let Some(directory) = self
             .directory
             .as_deref()
@@ -114,10 +117,14 @@ impl Program {
         let program = std::path::absolute(&self.path).unwrap_or_else(|_| self.path.clone());
         let mut script = format!(
             "cd {} && exec {}",
-            quoted(&directory.to_string_lossy()),
-            quoted(&program.to_string_lossy())
+            shell_quote(&directory.to_string_lossy()),
+            shell_quote(&program.to_string_lossy())
         );
-        script.extend(self.args.iter().map(|word| format!(" {}", quoted(word))));
+        script.extend(
+            self.args
+                .iter()
+                .map(|word| format!(" {}", shell_quote(word))),
+        );
         ("/bin/sh".into(), vec!["-c".to_owned(), script])
     }
 }

@@ -1,7 +1,7 @@
 //! A catalog of the anomalies that checkers report. Each entry has a definition, a typical cause and an example.
 //!
 //! The catalog is parsed from `docs/anomalies.md`. It provides the page `anomalies.html`, and the definitions that are
-//! shown below the explanation of a failed run. The function [`text`] formats the catalog for a terminal.
+//! shown below the explanation of a failed run. The function [`format_as_text`] formats the catalog for a terminal.
 
 use std::sync::LazyLock;
 
@@ -129,7 +129,7 @@ section:target { outline: 2px solid var(--link); outline-offset: 6px; border-rad
 }
 
 /// Returns the anomaly names that are similar to `name`, most similar first.
-pub fn nearest(name: &str) -> Vec<&'static str> {
+pub fn similar_names(name: &str) -> Vec<&'static str> {
     let anomalies = GROUPS.iter().flat_map(|group| &group.anomalies);
     similar(
         name,
@@ -138,7 +138,7 @@ pub fn nearest(name: &str) -> Vec<&'static str> {
 }
 
 /// Formats the anomalies with the given name as text, or all anomalies if `name` is `None`.
-pub fn text(name: Option<&str>) -> String {
+pub fn format_as_text(name: Option<&str>) -> String {
     let mut text = String::new();
     for group in &*GROUPS {
         let is_wanted = |anomaly: &&Anomaly| name.is_none_or(|name| anomaly.names.contains(&name));
@@ -189,13 +189,17 @@ mod tests {
 
     #[test]
     fn text_contains_only_the_named_anomaly() {
-        let output = text(Some("split-brain"));
+        let output = format_as_text(Some("split-brain"));
         assert!(output.starts_with("LEADER ELECTION"), "{output}");
         assert!(!output.contains("G1a"));
-        assert!(text(None).contains("G1a") && text(Some("nothing")).is_empty());
-        assert!(text(Some("phantom")).contains("\nG2-item, G2, write-skew, phantom\n"));
-        assert_eq!(nearest("lostwrite")[0], "lost-write");
-        assert_eq!(nearest("g1A")[0], "G1a");
-        assert!(nearest("nothing").is_empty(), "{:?}", nearest("nothing"));
+        assert!(format_as_text(None).contains("G1a") && format_as_text(Some("nothing")).is_empty());
+        assert!(format_as_text(Some("phantom")).contains("\nG2-item, G2, write-skew, phantom\n"));
+        assert_eq!(similar_names("lostwrite")[0], "lost-write");
+        assert_eq!(similar_names("g1A")[0], "G1a");
+        assert!(
+            similar_names("nothing").is_empty(),
+            "{:?}",
+            similar_names("nothing")
+        );
     }
 }

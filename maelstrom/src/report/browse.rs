@@ -97,14 +97,14 @@ impl Browser {
         let (Some((a, a_url)), Some((b, b_url))) =
             (run_from_parameter("a"), run_from_parameter("b"))
         else {
-            return Response::refusal(404, "There are no such runs to compare.");
+            return Response::text_error(404, "There are no such runs to compare.");
         };
-        match Comparison::of(&[&a, &b]) {
+        match Comparison::from_runs(&[&a, &b]) {
             Ok(mut comparison) => {
                 comparison.run_urls = vec![a_url, b_url];
                 Response::html(comparison.to_page())
             }
-            Err(error) => Response::refusal(500, &format!("{error:#}")),
+            Err(error) => Response::text_error(500, &format!("{error:#}")),
         }
     }
 }
@@ -112,10 +112,10 @@ impl Browser {
 impl Site for Browser {
     fn answer(&self, target: &str, request: &Request<()>, _: &[u8]) -> Response {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
-            return Response::not_allowed("GET, HEAD");
+            return Response::method_not_allowed("GET, HEAD");
         }
         let Some(path) = percent_decode(target) else {
-            return Response::refusal(400, "The path is malformed.");
+            return Response::text_error(400, "The path is malformed.");
         };
         let relative_path = path.trim_start_matches('/');
         let runs = || self.run_cache.read_all(&self.root);
@@ -127,12 +127,12 @@ impl Site for Browser {
             }
             "students.csv" => {
                 let csv = students::to_csv(&runs(), official_tests());
-                return Response::of("text/csv; charset=utf-8", csv);
+                return Response::with_body("text/csv; charset=utf-8", csv);
             }
             _ => {}
         }
         let Some(full_path) = self.resolve_path(relative_path) else {
-            return Response::refusal(404, "There is no such page.");
+            return Response::text_error(404, "There is no such page.");
         };
         // A run's page links to the list of runs as `../../`, so serve the list both at the store's root and in the
         // subdirectory that holds Maelstrom's runs.
@@ -142,13 +142,13 @@ impl Site for Browser {
         let result = if !full_path.is_dir() {
             serve_file(&full_path)
         } else if !path.ends_with('/') {
-            return Response::with_slash(&format!("/{}", target.trim_start_matches('/')));
+            return Response::redirect_with_slash(&format!("/{}", target.trim_start_matches('/')));
         } else if full_path.join("index.html").is_file() {
             serve_file(&full_path.join("index.html"))
         } else {
             self.render_directory(&full_path, relative_path)
         };
-        result.unwrap_or_else(|error| Response::refusal(500, &format!("{error:#}")))
+        result.unwrap_or_else(|error| Response::text_error(500, &format!("{error:#}")))
     }
 }
 
@@ -179,7 +179,7 @@ fn serve_file(full_path: &Path) -> Result<Response> {
     // A page that an earlier version of Eddy wrote is regenerated if possible. Otherwise, the stored file is served.
     let regenerated = earlier::regenerate_page(full_path, &stored_bytes).and_then(Result::ok);
     let body = regenerated.map_or(stored_bytes, String::into_bytes);
-    Ok(Response::of(content_type, body))
+    Ok(Response::with_body(content_type, body))
 }
 
 /// Decodes a percent-encoded string. Returns `None` if the encoding is malformed, or if the result is not UTF-8 or

@@ -117,7 +117,9 @@ fn draw_span_chart(
         let (from, to) = (x(fault.from), x(fault.to).max(x(fault.from) + 1.0));
         let rect = svg.rect("fault", (from, TOP), (to, bottom));
         rect.with("fill", fault_color(&fault.name))
-            .holding(|svg| svg.hover(&format!("{}\n{}", fault.name, fault.place)));
+            .close_with_children(|svg| {
+                svg.add_tooltip(&format!("{}\n{}", fault.name, fault.place))
+            });
     }
     for (index, ((_, name), spans)) in spans_by_row.iter().enumerate() {
         let y = TOP + ROW_HEIGHT * index as f64;
@@ -137,8 +139,8 @@ fn draw_span(svg: &mut Svg, span: &Span, [left, right]: [f64; 2], y: f64) {
     let width = (right - left).max(1.5);
     let [from, to] = [span.from, span.to].map(|at| at.as_secs_f64());
     let rect = svg.rect(class, (left, y + 3.0), (left + width, y + ROW_HEIGHT - 3.0));
-    rect.holding(|svg| {
-        svg.hover(&format!(
+    rect.close_with_children(|svg| {
+        svg.add_tooltip(&format!(
             "{}: {} from {from:.3} to {to:.3} s",
             span.row, span.label
         ))

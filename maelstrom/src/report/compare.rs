@@ -14,8 +14,8 @@ use super::runs::is_run;
 use super::{RunDirectory, RunRecord, page};
 use crate::history::History;
 use crate::results::{Assessment, Metric, StoredRun};
-use crate::spec::{applicable_options, challenges_of};
-use crate::table::{Table, aligned, wrapped};
+use crate::spec::{applicable_options, matching_challenges};
+use crate::table::{Table, align_columns, wrap_text};
 
 /// The latency quantiles to compare.
 const QUANTILES: [(&str, f64); 4] = [
@@ -102,21 +102,21 @@ impl ComparedRun {
         let result = self.stored.result.as_ref()?;
         let challenge_assessments = self
             .record()
-            .map_or_else(Vec::new, challenges_of)
+            .map_or_else(Vec::new, matching_challenges)
             .iter()
             .map(|suite| {
-                let assessment = Assessment::of(suite, std::slice::from_ref(result));
+                let assessment = Assessment::from_runs(suite, std::slice::from_ref(result));
                 format!("{} {} in this run", suite.short_name(), assessment.name())
             })
             .reduce(|joined, next| format!("{joined}, {next}"));
-        challenge_assessments.or(result.bug().map(|_| "not solved".to_owned()))
+        challenge_assessments.or(result.bug_warning().map(|_| "not solved".to_owned()))
     }
 
     /// Returns the reason why the run is not valid. For a valid run, returns a bug that the verdict does not reflect,
     /// if there is one.
     fn explanation(&self) -> Option<String> {
         let result = self.stored.result.as_ref()?;
-        result.explanation.clone().or_else(|| result.flaw())
+        result.explanation.clone().or_else(|| result.bug_reason())
     }
 }
 
@@ -126,7 +126,7 @@ impl Comparison {
     /// # Errors
     ///
     /// Returns an error that names the path if a directory is not a run or a file cannot be read.
-    pub fn of(directories: &[&RunDirectory]) -> Result<Comparison> {
+    pub fn from_runs(directories: &[&RunDirectory]) -> Result<Comparison> {
         let runs = directories
             .iter()
             .map(|directory| ComparedRun::read(directory))
@@ -197,9 +197,9 @@ impl Comparison {
                         .collect(),
                 );
             }
-            lines.extend(section.note.map(|note| vec![wrapped(note, "  ")]));
+            lines.extend(section.note.map(|note| vec![wrap_text(note, "  ")]));
         }
-        format!("{}\n{}", aligned(&run_lines), aligned(&lines))
+        format!("{}\n{}", align_columns(&run_lines), align_columns(&lines))
     }
 
     /// Returns the comparison as a JSON object that maps each section to its rows. In each row, the keys `a` and `b`
@@ -314,7 +314,7 @@ fn render_section(section: &Section, overview: &Section) -> Markup {
     let header = [String::new()]
         .into_iter()
         .chain((0..count).map(column_label));
-    let mut table = Table::new(header).with_numbers_in(1..count + 1);
+    let mut table = Table::new(header).with_numeric_columns(1..count + 1);
     for ComparedRow {
         name,
         values,

@@ -181,7 +181,7 @@ fn render_definition(workload: &str, anomaly: &str) -> Markup {
 
 /// Renders diagrams, such as dependency cycles and logs, for the anomalies that the main explanation does not cover.
 fn render_other_anomalies(results: &Results, history: &History) -> Markup {
-    let other_anomalies = Explanation::further(results, history);
+    let other_anomalies = Explanation::for_other_anomalies(results, history);
     html! {
         @if !other_anomalies.is_empty() { h2 { "Further anomalies" } }
         @for anomaly_explanation in other_anomalies.iter().take(MAX_EXTRA_DIAGRAMS) {

@@ -65,7 +65,7 @@ pub(super) fn draw_diagram(table: &MessageTable) -> String {
     svg.text("", (12.0, 24.0), &title);
     svg.element("a")
         .with("href", "messages.html")
-        .holding(|svg| {
+        .close_with_children(|svg| {
             svg.text(
                 "link",
                 (12.0, 44.0),
@@ -198,25 +198,27 @@ fn draw_message(
     });
     let seconds = message.sent_us as f64 / 1e6;
     svg.text("time", (12.0, from.1 + 4.0), &format!("{seconds:.4} s"));
-    svg.element("g").with("class", class).holding(|svg| {
-        svg.hover(&tooltip);
-        if is_received {
-            lanes.message(svg, "arrow", ends, 0.0..f64::INFINITY);
-        } else {
-            let lost_at = lanes.lost_message(svg, "arrow", ends, 1.0);
-            cross(svg, lost_at);
-        }
-        let (side, offset) = if to.0 < from.0 {
-            ("left", -6.0)
-        } else {
-            ("right", 6.0)
-        };
-        svg.text(
-            side,
-            (from.0 + offset, from.1 - 3.0),
-            &shortened(&label, LABEL_CHARS_MAX),
-        );
-    });
+    svg.element("g")
+        .with("class", class)
+        .close_with_children(|svg| {
+            svg.add_tooltip(&tooltip);
+            if is_received {
+                lanes.message(svg, "arrow", ends, 0.0..f64::INFINITY);
+            } else {
+                let lost_at = lanes.lost_message(svg, "arrow", ends, 1.0);
+                cross(svg, lost_at);
+            }
+            let (side, offset) = if to.0 < from.0 {
+                ("left", -6.0)
+            } else {
+                ("right", 6.0)
+            };
+            svg.text(
+                side,
+                (from.0 + offset, from.1 - 3.0),
+                &shortened(&label, LABEL_CHARS_MAX),
+            );
+        });
 }
 
 #[cfg(test)]

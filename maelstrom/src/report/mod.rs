@@ -93,19 +93,25 @@ pub fn write(
     summary: &RunSummary<'_>,
     mut results: Option<&mut Results>,
 ) -> Vec<String> {
-    let (messages, mut warnings) = explain(
+    let (messages, mut warnings) = explain_first_anomaly(
         directory,
         summary.history,
         summary.journal,
         results.as_deref_mut(),
     );
-    warnings.extend(draw(directory, summary, messages.as_ref(), results, &[]));
+    warnings.extend(write_pages(
+        directory,
+        summary,
+        messages.as_ref(),
+        results,
+        &[],
+    ));
     warnings
 }
 
-/// Writes the pages and plots of a run. This is the second half of [`write`], so call [`explain`] first.
+/// Writes the pages and plots of a run. This is the second half of [`write`], so call [`explain_first_anomaly`] first.
 /// `pending_files` names the files that are being written concurrently, so that the pages can link to them.
-pub fn draw(
+pub fn write_pages(
     directory: &Path,
     summary: &RunSummary<'_>,
     messages: Option<&MessageTable>,
@@ -185,7 +191,7 @@ pub fn draw(
         &anomalies::render_page(links.has_messages()),
     ));
     if let Some(results) = results.as_deref_mut() {
-        attach_reports(
+        record_report_status(
             results,
             raw_error.or(quantiles_error),
             rate_error,
@@ -213,7 +219,7 @@ pub fn draw(
 
 /// Builds an explanation of a run's first anomaly from the recorded messages, states and logs, and adds it to the
 /// results. Returns the messages, and a warning if the messages cannot be read.
-pub fn explain(
+pub fn explain_first_anomaly(
     directory: &Path,
     history: &History,
     journal: Option<&Journal>,
@@ -259,7 +265,7 @@ pub fn explain(
 pub fn read_messages(directory: &Path, history: &History) -> Result<Option<MessageTable>> {
     let (log, journal) = (directory.join(MESSAGES_FILE), directory.join(NET_JOURNAL));
     if log.is_file() {
-        read_table(&log).map(Some)
+        read_message_log(&log).map(Some)
     } else if journal.is_dir() {
         let record = RunDirectory::open(directory).record()?;
         let has_partitions = record.is_some_and(|record| !record.faults.is_empty());
@@ -274,7 +280,7 @@ pub fn read_messages(directory: &Path, history: &History) -> Result<Option<Messa
 /// # Errors
 ///
 /// Returns an error if the log cannot be read or a line is malformed.
-pub fn read_table(log: &Path) -> Result<MessageTable> {
+pub fn read_message_log(log: &Path) -> Result<MessageTable> {
     let result = File::open(log).map_err(Into::into);
     let result = result.and_then(|file| MessageTable::read(BufReader::new(file)));
     result.with_context(|| format!("{}", log.display()))
@@ -313,7 +319,7 @@ fn warn_on_write_error(warnings: &mut Vec<String>, write_result: Result<()>) -> 
 
 /// Adds the `perf` and `timeline` entries to the results, as Maelstrom does. Each `*_error` argument is the reason why
 /// that report could not be written, if any. A missing report does not make the run invalid.
-pub fn attach_reports(
+pub fn record_report_status(
     results: &mut Results,
     latency_error: Option<String>,
     rate_error: Option<String>,

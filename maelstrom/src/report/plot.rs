@@ -207,7 +207,7 @@ impl Plot {
         element
             .with("stroke", color)
             .with("d", path)
-            .holding(|svg| svg.hover(&text));
+            .close_with_children(|svg| svg.add_tooltip(&text));
     }
 
     /// Marks an event with a small arrow and a tooltip at the top edge. A full-height line is not used, because many
@@ -218,13 +218,15 @@ impl Plot {
         let draw = |svg: &mut Svg| {
             let path = svg.element("path").with("class", "moment");
             path.with("d", format_args!("M{} {}{EVENT_MARKER}", px(x), px(top)))
-                .holding(|svg| svg.hover(&format!("{:.3} s: {label}", at.as_secs_f64())));
+                .close_with_children(|svg| {
+                    svg.add_tooltip(&format!("{:.3} s: {label}", at.as_secs_f64()))
+                });
         };
         match operation {
             Some(index) => {
                 let link = self.svg.element("a");
                 link.with("href", format_args!("timeline.html#i{index}"))
-                    .holding(draw);
+                    .close_with_children(draw);
             }
             None => draw(&mut self.svg),
         }
@@ -317,9 +319,10 @@ impl Plot {
             let [left, right] = [from, to].map(|at| self.to_pixels((at, 0.0)).0);
             let corner = (right.max(left + 1.0), top + height);
             let rect = self.svg.rect("fault", (left, top), corner);
-            rect.with("fill", fault_color(name)).holding(|svg| {
-                svg.hover(&format!("{name} {from:.2} to {to:.2} s\n{place}"));
-            });
+            rect.with("fill", fault_color(name))
+                .close_with_children(|svg| {
+                    svg.add_tooltip(&format!("{name} {from:.2} to {to:.2} s\n{place}"));
+                });
         }
         for kind in kinds {
             let (x, y) = (LEGEND_X, self.legend_y);
@@ -348,13 +351,13 @@ impl Plot {
             .element("text")
             .with("class", "mid")
             .with("transform", format_args!("translate({x} {y}) rotate(-90)"))
-            .holding_text(y_label);
+            .close_with_text(y_label);
     }
 }
 
 /// Returns the color for a kind of fault. All user-defined faults share one color.
 pub(super) fn fault_color(fault: &str) -> &'static str {
-    let entry = trace::COLOURS.iter().find(|(kind, _)| *kind == fault);
+    let entry = trace::COLORS.iter().find(|(kind, _)| *kind == fault);
     entry.map_or("#D2D2D2", |(_, color)| color)
 }
 

@@ -4,7 +4,7 @@
 //! the page, and no operation is too short to see. The page embeds the data of every operation, but creates elements
 //! only for the visible operations.
 
-use eddy_bench::recording::{Timeline, operation_columns, shown_fault};
+use eddy_bench::recording::{Timeline, fault_to_json, operation_columns};
 use eddy_bench::trace::FaultInterval;
 use maud::{PreEscaped, html};
 
@@ -35,7 +35,7 @@ pub(super) fn render_page(
     let data = Timeline {
         operations,
         functions,
-        faults: faults.iter().map(shown_fault).collect(),
+        faults: faults.iter().map(fault_to_json).collect(),
         anomalies,
         outcomes: ["ok", "info", "fail", "info"],
         messages: links.has_messages(),

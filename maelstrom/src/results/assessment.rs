@@ -30,8 +30,8 @@ pub enum Assessment {
 
 impl Assessment {
     /// Assesses the runs of a suite.
-    pub fn of(suite: &Suite, runs: &[RunResult]) -> Assessment {
-        let flaws: Vec<String> = runs.iter().filter_map(RunResult::flaw).collect();
+    pub fn from_runs(suite: &Suite, runs: &[RunResult]) -> Assessment {
+        let flaws: Vec<String> = runs.iter().filter_map(RunResult::bug_reason).collect();
         if let Some(first_flaw) = flaws.first() {
             return Assessment::NotSolved(match runs.len() {
                 1 => first_flaw.clone(),
@@ -102,12 +102,12 @@ pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool
     let mut non_latency_limits = suite.limits.clone();
     non_latency_limits.retain(|metric, _| matches!(metric, Metric::Ok | Metric::MsgsPerOp));
     let is_within_limits = |run: &RunResult| {
-        let limits = if run.load.is_some_and(Load::is_busy) {
+        let limits = if run.load.is_some_and(Load::is_overloaded) {
             &non_latency_limits
         } else {
             &suite.limits
         };
-        run.flaw().is_none() && missed_targets(slice::from_ref(run), limits, "").is_empty()
+        run.bug_reason().is_none() && missed_targets(slice::from_ref(run), limits, "").is_empty()
     };
     suite.is_our_solution
         && !missed_targets(runs, &suite.limits, "").is_empty()
@@ -140,9 +140,9 @@ mod tests {
         for kind in [WarningKind::UnreadableWrites, WarningKind::MalformedLine] {
             let result = result_with_warnings([None, Some(kind)]);
             assert_eq!(result.assessment().reason(), Some(reason));
-            assert!(!result.is_met());
+            assert!(!result.is_passing());
         }
-        assert!(result_with_warnings([None, Some(WarningKind::LateReply)]).is_met());
+        assert!(result_with_warnings([None, Some(WarningKind::LateReply)]).is_passing());
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub struct Load {
 
 impl Load {
     /// Returns the current load, or `None` if the system does not report it.
-    pub fn now() -> Option<Load> {
+    pub fn current() -> Option<Load> {
         let text = fs::read_to_string("/proc/loadavg").ok().or_else(|| {
             // macOS prints `{ 1.53 1.41 1.38 }`.
             let sysctl_output = Command::new("sysctl").args(["-n", "vm.loadavg"]).output();
@@ -35,7 +35,7 @@ impl Load {
     }
 
     /// Reads the load that is stored in a run's directory. Returns `None` if no load is stored.
-    pub fn of_run(directory: &Path) -> Option<Load> {
+    pub fn read_from_run(directory: &Path) -> Option<Load> {
         serde_json::from_slice(&fs::read(directory.join(FILE_NAME)).ok()?).ok()
     }
 
@@ -48,7 +48,7 @@ impl Load {
     }
 
     /// Returns whether threads had to wait for a core.
-    pub fn is_busy(self) -> bool {
+    pub fn is_overloaded(self) -> bool {
         self.average > self.cores as f64
     }
 }

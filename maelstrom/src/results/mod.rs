@@ -20,7 +20,9 @@ pub use bench::Bench;
 pub use eddy_bench::metrics::{Metric, Metrics};
 pub use load::Load;
 pub use reference::{Reference, ReferenceRun};
-pub use run::{Ending, Outcome, RunResult, first_statement, is_valid_in_eddy};
+pub use run::{Outcome, RunResult, RunTermination, first_statement, is_valid_in_eddy};
 pub use stored::{StoredRun, exported_status};
 pub use suite::SuiteResult;
-pub use targets::{Spread, bound, format_against_limits, number, number_or_dash};
+pub use targets::{
+    Spread, format_against_limits, format_bound, format_metric_or_dash, format_metric_value,
+};

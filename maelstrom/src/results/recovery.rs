@@ -13,9 +13,9 @@ const MISSING_VALUE_ANOMALIES: [&str; 3] = ["lost", "wrong-sum", "unseen"];
 
 impl RunResult {
     /// Returns whether the run is invalid only because some values arrived after the final reads.
-    pub fn is_only_late(&self) -> bool {
+    pub fn has_only_late_values(&self) -> bool {
         self.has_only_missing_values()
-            && self.bug().is_none()
+            && self.bug_warning().is_none()
             && self.warning(WarningKind::LateValues).is_some()
     }
 
@@ -27,7 +27,7 @@ impl RunResult {
     /// Returns the outcome of a run that has a verdict, based on the recovery check. Returns `None` if the recovery
     /// check found nothing that changes or explains the verdict.
     pub(super) fn recovery_outcome(&self) -> Option<Outcome> {
-        if self.is_only_late() {
+        if self.has_only_late_values() {
             // `may_lack_verdict` is set for the runs of a swarm (a search over many randomized runs). In a swarm, late
             // values are not a failure. No challenge sets a deadline for the cluster sizes and latencies that a swarm
             // chooses.
@@ -39,7 +39,7 @@ impl RunResult {
                 "Slow, which makes the run invalid: {evidence}"
             )));
         }
-        let bug = self.bug()?;
+        let bug = self.bug_warning()?;
         let status_label = match bug.kind.recovery_status()? {
             RecoveryStatus::Lost => "Lost",
             _ => "Stuck",
@@ -73,11 +73,11 @@ mod tests {
     use eddy_bench::runner::Warning;
 
     use super::*;
-    use crate::results::{Ending, SuiteResult};
+    use crate::results::{RunTermination, SuiteResult};
 
     fn run_with_warning(anomalies: &[&str], kind: WarningKind, is_in_swarm: bool) -> RunResult {
         let mut run = SuiteResult::example_3d(&[1.0]).runs.remove(0);
-        if let Ending::Checked(metrics) = &mut run.ending
+        if let RunTermination::Checked(metrics) = &mut run.termination
             && !anomalies.is_empty()
         {
             metrics.verdict = Verdict::Invalid;
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn late_values_are_tolerated_only_in_a_swarm_without_other_anomalies() {
         let flaw = |anomalies, is_in_swarm| {
-            run_with_warning(anomalies, WarningKind::LateValues, is_in_swarm).flaw()
+            run_with_warning(anomalies, WarningKind::LateValues, is_in_swarm).bug_reason()
         };
         assert_eq!(flaw(&["unseen"], true), None);
         assert_eq!(
@@ -126,7 +126,9 @@ mod tests {
             (&["not-linearizable"], Stuck, "Invalid: cause."),
         ] {
             assert_eq!(
-                run_with_warning(anomalies, kind, true).flaw().unwrap(),
+                run_with_warning(anomalies, kind, true)
+                    .bug_reason()
+                    .unwrap(),
                 reason
             );
         }

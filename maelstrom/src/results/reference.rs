@@ -50,12 +50,7 @@ impl Reference {
     pub fn for_suite(suite: &Suite) -> Vec<Reference> {
         let mut references: Vec<Reference> = serde_json::from_str(REFERENCE_JSON)
             .expect("reference.json is generated from this type");
-        references.retain(|reference| {
-            reference
-                .challenges
-                .iter()
-                .any(|name| suite.is_called(name))
-        });
+        references.retain(|reference| reference.challenges.iter().any(|name| suite.has_name(name)));
         references
     }
 
@@ -96,7 +91,7 @@ impl Reference {
     pub(crate) fn to_result(&self, suite: &Suite, seed_count: usize) -> SuiteResult {
         let runs = self.runs.iter().take(seed_count).map(|run| RunResult {
             seed: run.seed,
-            ..RunResult::checked(run.to_metrics())
+            ..RunResult::from_metrics(run.to_metrics())
         });
         SuiteResult::new(suite.clone(), Bench::Simulated, runs.collect())
     }
@@ -104,14 +99,14 @@ impl Reference {
 
 impl ReferenceRun {
     /// Extracts from a run the metrics that the scorecard and the ranking show.
-    pub(crate) fn of(run: &RunResult) -> ReferenceRun {
+    pub(crate) fn from_result(run: &RunResult) -> ReferenceRun {
         let value = |metric: Metric| {
             let value = run.metrics()?.values.get(&metric)?;
             Some((value * 1e5).round() / 1e5)
         };
         ReferenceRun {
             seed: run.seed,
-            correct: run.flaw().is_none(),
+            correct: run.bug_reason().is_none(),
             ok_fraction: value(Metric::Ok),
             msgs_per_op: value(Metric::MsgsPerOp),
             median_ms: value(Metric::Median),

@@ -28,7 +28,7 @@ pub struct RunResult {
     /// The seed, or `None` for a Maelstrom run.
     pub seed: Option<u64>,
     /// How the run ended.
-    pub ending: Ending,
+    pub termination: RunTermination,
     /// The reason why the verdict is not valid, or why there is no verdict.
     pub explanation: Option<String>,
     /// A heading and the last log lines of the nodes involved in a failure. Empty unless the run is stored.
@@ -53,7 +53,7 @@ pub struct RunResult {
     /// The result is not available for Maelstrom runs, or for runs that were read from the store.
     pub recovery: Option<Recovery>,
     /// The command that replays the run.
-    pub replay: Option<String>,
+    pub replay_command: Option<String>,
     /// The directory of the run, if it is stored.
     pub directory: Option<PathBuf>,
     /// The load of the machine at the end of a real-time run.
@@ -62,7 +62,7 @@ pub struct RunResult {
 
 /// How a run ended.
 #[derive(Clone, Debug, Default)]
-pub enum Ending {
+pub enum RunTermination {
     /// The checkers produced a verdict.
     Checked(Metrics),
     /// A node crashed or did not start.
@@ -94,10 +94,10 @@ pub enum Outcome {
 
 impl RunResult {
     /// Creates a result that has only a verdict and metrics.
-    pub fn checked(metrics: Metrics) -> RunResult {
+    pub fn from_metrics(metrics: Metrics) -> RunResult {
         RunResult {
             operations: metrics.operations,
-            ending: Ending::Checked(metrics),
+            termination: RunTermination::Checked(metrics),
             ..RunResult::default()
         }
     }
@@ -106,22 +106,22 @@ impl RunResult {
     pub fn aborted(reason: String) -> RunResult {
         RunResult {
             explanation: Some(reason),
-            ending: Ending::Aborted,
+            termination: RunTermination::Aborted,
             ..RunResult::default()
         }
     }
 
     /// Returns the metrics, unless the run ended without a verdict.
     pub fn metrics(&self) -> Option<&Metrics> {
-        match &self.ending {
-            Ending::Checked(metrics) => Some(metrics),
+        match &self.termination {
+            RunTermination::Checked(metrics) => Some(metrics),
             _ => None,
         }
     }
 
     /// Returns whether the run is ignored because the machine was overloaded.
     pub fn is_discarded(&self) -> bool {
-        matches!(self.ending, Ending::Overloaded)
+        matches!(self.termination, RunTermination::Overloaded)
     }
 
     /// Returns the checkers' verdict, if the run has one.
@@ -161,7 +161,7 @@ impl RunResult {
     }
 
     /// Returns the first warning that proves a bug.
-    pub fn bug(&self) -> Option<&Warning> {
+    pub fn bug_warning(&self) -> Option<&Warning> {
         self.warnings
             .iter()
             .find(|warning| warning.kind.proves_bug())
@@ -180,16 +180,16 @@ impl RunResult {
             None => headline.to_owned(),
         };
         let explanation = self.explanation.as_deref();
-        let verdict = match &self.ending {
-            Ending::Checked(metrics) => metrics.verdict,
-            Ending::Aborted => return Outcome::Bug(reason("Aborted", explanation)),
-            Ending::HarnessError => {
+        let verdict = match &self.termination {
+            RunTermination::Checked(metrics) => metrics.verdict,
+            RunTermination::Aborted => return Outcome::Bug(reason("Aborted", explanation)),
+            RunTermination::HarnessError => {
                 return Outcome::HarnessError(reason("The test harness failed", explanation));
             }
-            Ending::Overloaded => {
+            RunTermination::Overloaded => {
                 return Outcome::Inconclusive("The machine stalled during the run".to_owned());
             }
-            Ending::NotSimulated => {
+            RunTermination::NotSimulated => {
                 // Keep only the first line. The remaining lines contain advice that applies only to `eddy test -w`.
                 let cause = explanation.and_then(|text| text.lines().next());
                 return Outcome::Inconclusive(format!(
@@ -201,7 +201,7 @@ impl RunResult {
         if let Some(outcome) = self.recovery_outcome() {
             return outcome;
         }
-        let bug = self.bug().map(|bug| &*bug.first);
+        let bug = self.bug_warning().map(|bug| &*bug.first);
         let (headline, detail) = match (verdict, bug, self.denied_warnings.as_deref()) {
             (Verdict::Valid, None, None) => return Outcome::Passed,
             (Verdict::Valid, None, denied_warnings) => {
@@ -224,7 +224,7 @@ impl RunResult {
     }
 
     /// Returns a one-line description of the bug that this run revealed, if any.
-    pub fn flaw(&self) -> Option<String> {
+    pub fn bug_reason(&self) -> Option<String> {
         match self.outcome() {
             Outcome::Bug(reason) => Some(reason),
             _ => None,
@@ -232,7 +232,7 @@ impl RunResult {
     }
 
     /// Returns the path of the run's `index.html`, or the run's directory if that page does not exist.
-    pub fn report(&self) -> Option<PathBuf> {
+    pub fn report_path(&self) -> Option<PathBuf> {
         let directory = self.directory.clone()?;
         let page = directory.join("index.html");
         Some(if page.is_file() { page } else { directory })
@@ -290,9 +290,9 @@ mod tests {
             let results = crate::edn::parse(&results).unwrap();
             let run = RunResult {
                 is_valid_in_eddy: is_valid_in_eddy(&results),
-                ..RunResult::checked(Metrics::read(&results, &Default::default()))
+                ..RunResult::from_metrics(Metrics::read(&results, &Default::default()))
             };
-            assert_eq!(run.flaw().is_some(), is_bug, "{:?}", run.outcome());
+            assert_eq!(run.bug_reason().is_some(), is_bug, "{:?}", run.outcome());
         }
     }
 

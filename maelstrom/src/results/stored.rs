@@ -50,7 +50,7 @@ impl StoredRun {
                 explanation: read_explanation(directory, results),
                 warnings: read_warnings(directory, &workload, record.as_ref(), history),
                 is_valid_in_eddy: is_valid_in_eddy(results),
-                ..RunResult::checked(Metrics::read(results, history))
+                ..RunResult::from_metrics(Metrics::read(results, history))
             }),
             (None, RunState::Aborted(reason)) => Some(RunResult::aborted(reason.clone())),
             (None, _) => None,
@@ -67,7 +67,7 @@ impl StoredRun {
             is_interrupted: lookup("interrupted").is_some(),
             result: result.map(|result| RunResult {
                 seed: record.as_ref().and_then(RunRecord::known_seed),
-                replay: record.as_ref().and_then(|record| record.command.clone()),
+                replay_command: record.as_ref().and_then(|record| record.command.clone()),
                 directory: Some(directory.path().to_owned()),
                 ..result
             }),
@@ -103,7 +103,7 @@ impl StoredRun {
     pub fn cause(&self) -> Option<String> {
         let result = self.result.as_ref()?;
         if result.verdict() == Some(Verdict::Valid) {
-            result.flaw()
+            result.bug_reason()
         } else {
             first_statement(result.explanation.as_deref()?)
         }
@@ -136,7 +136,7 @@ fn read_warnings(
     history: &History,
 ) -> Vec<Warning> {
     let mut warnings = directory.warnings();
-    if !directory.is_maelstroms() {
+    if !directory.is_maelstrom_run() {
         return warnings;
     }
     let name = record.map_or(workload, |record| &record.workload);

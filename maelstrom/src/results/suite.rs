@@ -13,7 +13,7 @@ use eddy_bench::runner::Warning;
 use super::assessment::is_slow_only_under_load;
 use super::targets::{missed_targets, worst_value};
 use super::{Assessment, Bench, Metric, Outcome, RunResult, first_statement};
-use crate::suite::{GoalUse, Suite};
+use crate::suite::{GoalPolicy, Suite};
 use crate::workload::Settings;
 
 /// A run is reported as too slow if its request rate is below this fraction of the requested rate.
@@ -31,11 +31,11 @@ pub struct SuiteResult {
     /// The test harness.
     pub bench: Bench,
     /// The reason why this harness skipped the suite, if any.
-    pub skipped: Option<String>,
+    pub skip_reason: Option<String>,
     /// Whether the user interrupted the command before all runs of this suite had finished.
     pub is_interrupted: bool,
     /// Whether the user's options make the test differ from the challenge's official test.
-    pub is_changed: bool,
+    pub has_custom_options: bool,
     /// The settings of the test, if they are known.
     pub settings: Option<Settings>,
     /// The runs that finished, in the order of their seeds.
@@ -50,9 +50,9 @@ impl SuiteResult {
         SuiteResult {
             suite,
             bench,
-            skipped: None,
+            skip_reason: None,
             is_interrupted: false,
-            is_changed: false,
+            has_custom_options: false,
             settings: None,
             runs,
             wall_time: Duration::ZERO,
@@ -61,12 +61,12 @@ impl SuiteResult {
 
     /// Returns whether the runs show that the program solves the suite.
     pub fn assessment(&self) -> Assessment {
-        match Assessment::of(&self.suite, &self.runs) {
+        match Assessment::from_runs(&self.suite, &self.runs) {
             Assessment::Solved if self.is_interrupted => {
                 Assessment::Inconclusive("Interrupted before all runs had finished".to_owned())
             }
             Assessment::Solved => self
-                .skipped
+                .skip_reason
                 .clone()
                 .map_or(Assessment::Solved, Assessment::Inconclusive),
             assessment => assessment,
@@ -75,8 +75,8 @@ impl SuiteResult {
 
     /// Returns whether the suite passes: the program solves it and reaches all enforced goals. A skipped suite also
     /// passes.
-    pub fn is_met(&self) -> bool {
-        self.skipped.is_some()
+    pub fn is_passing(&self) -> bool {
+        self.skip_reason.is_some()
             || self.assessment() == Assessment::Solved
                 && self.missed_enforced_goals(&self.runs).is_empty()
     }
@@ -95,7 +95,7 @@ impl SuiteResult {
 
     /// Returns whether all runs are free of bugs.
     pub fn is_correct(&self) -> bool {
-        self.runs.iter().all(|run| run.flaw().is_none())
+        self.runs.iter().all(|run| run.bug_reason().is_none())
     }
 
     /// Returns the total virtual time of all runs that were simulated in memory.
@@ -110,7 +110,7 @@ impl SuiteResult {
 
     /// Returns a message for each goal that any run misses. Returns no messages if the goals are waived.
     pub fn missed_goals(&self) -> Vec<String> {
-        if self.suite.goal_use == GoalUse::Waived {
+        if self.suite.goal_policy == GoalPolicy::Waived {
             return Vec::new();
         }
         missed_targets(&self.runs, &self.suite.goals, "our goal")
@@ -118,16 +118,16 @@ impl SuiteResult {
 
     /// Returns a message for each enforced goal that any of these runs misses.
     pub fn missed_enforced_goals(&self, runs: &[RunResult]) -> Vec<String> {
-        if !self.suite.goal_use.is_enforced() {
+        if !self.suite.goal_policy.is_enforced() {
             return Vec::new();
         }
         missed_targets(runs, &self.suite.goals, "our goal")
     }
 
     /// Returns the reason why this run by itself would fail the suite, or `None` if it would not.
-    pub fn shortfall(&self, run: &RunResult) -> Option<String> {
+    pub fn failure_reason(&self, run: &RunResult) -> Option<String> {
         let single_run = slice::from_ref(run);
-        if let Assessment::NotSolved(reason) = Assessment::of(&self.suite, single_run) {
+        if let Assessment::NotSolved(reason) = Assessment::from_runs(&self.suite, single_run) {
             return Some(reason);
         }
         let misses = self.missed_enforced_goals(single_run);
@@ -136,11 +136,11 @@ impl SuiteResult {
 
     /// Returns the index of the run that best shows why the suite failed. This is the first incorrect run, or else the
     /// first run that misses a target.
-    pub fn witness(&self) -> Option<usize> {
+    pub fn failing_run_index(&self) -> Option<usize> {
         let runs = || self.runs.iter();
         runs()
-            .position(|run| run.flaw().is_some())
-            .or_else(|| runs().position(|run| self.shortfall(run).is_some()))
+            .position(|run| run.bug_reason().is_some())
+            .or_else(|| runs().position(|run| self.failure_reason(run).is_some()))
     }
 
     /// Returns the first warning of each kind across all runs. Warnings that prove a bug come first.
@@ -157,7 +157,7 @@ impl SuiteResult {
     }
 
     /// Returns the operations per second of the slowest run, if that is well below the requested rate.
-    pub fn low_rate(&self) -> Option<f64> {
+    pub fn actual_rate_if_low(&self) -> Option<f64> {
         let settings = self.settings.as_ref()?;
         let seconds = settings.time_limit.as_secs_f64();
         let expected_operations = settings.rate * seconds;
@@ -170,7 +170,8 @@ impl SuiteResult {
 
     /// Returns a note for the user if the actual request rate was well below the requested rate.
     fn rate_caveat(&self) -> Option<String> {
-        let (actual_rate, requested_rate) = (self.low_rate()?, self.settings.as_ref()?.rate);
+        let (actual_rate, requested_rate) =
+            (self.actual_rate_if_low()?, self.settings.as_ref()?.rate);
         Some(format!(
             "The clients reached only {actual_rate:.0} of {requested_rate} ops/s."
         ))
@@ -180,7 +181,7 @@ impl SuiteResult {
     /// request rate in any of these results.
     pub fn load_caveat<'a>(results: impl IntoIterator<Item = &'a SuiteResult>) -> Option<String> {
         let is_below_target = |result: &&SuiteResult| {
-            result.low_rate().is_some()
+            result.actual_rate_if_low().is_some()
                 || !result.missed_goals().is_empty()
                 || !missed_targets(&result.runs, &result.suite.limits, "").is_empty()
         };
@@ -189,7 +190,7 @@ impl SuiteResult {
             .filter(is_below_target)
             .flat_map(|result| &result.runs)
             .filter_map(|run| run.load)
-            .filter(|load| load.is_busy())
+            .filter(|load| load.is_overloaded())
             .max_by(|a, b| a.average.total_cmp(&b.average))?;
         Some(format!(
             "The machine was overloaded ({highest_load}), which raises latencies and msgs/op."
@@ -197,9 +198,9 @@ impl SuiteResult {
     }
 
     /// Returns a note for the user if their options differ from those of the official test.
-    pub fn change_caveat(&self) -> Option<String> {
+    pub fn custom_options_caveat(&self) -> Option<String> {
         let text = "Your options change the test, so this is not the result of the official one.";
-        self.is_changed.then(|| text.to_owned())
+        self.has_custom_options.then(|| text.to_owned())
     }
 
     /// Returns a note for the user if the suite is solved, but Maelstrom's checker would crash on some of the runs.
@@ -215,7 +216,7 @@ impl SuiteResult {
     /// Returns the caveats (notes that qualify the result), except for the caveat about the machine's load.
     pub fn caveats(&self) -> impl Iterator<Item = String> {
         let caveats = [
-            self.change_caveat(),
+            self.custom_options_caveat(),
             self.checker_caveat(),
             self.rate_caveat(),
         ];
@@ -238,7 +239,7 @@ impl SuiteResult {
         let run = |metrics: &&[(&str, f64)]| {
             let parse_metric =
                 |&(name, value): &(&str, f64)| (name.to_owned().try_into().unwrap(), value);
-            RunResult::checked(super::Metrics {
+            RunResult::from_metrics(super::Metrics {
                 verdict: crate::check::Verdict::Valid,
                 length: std::time::Duration::ZERO,
                 operations: 0,
@@ -288,20 +289,23 @@ mod tests {
             result.missed_goals(),
             ["msgs/op is 1.1004, above our goal of 1.1"]
         );
-        assert_eq!((result.is_met(), result.witness()), (false, Some(1)));
-        assert!(SuiteResult::example_3d(&[1.1]).is_met());
+        assert_eq!(
+            (result.is_passing(), result.failing_run_index()),
+            (false, Some(1))
+        );
+        assert!(SuiteResult::example_3d(&[1.1]).is_passing());
     }
 
     #[test]
     fn only_limits_apply_if_goals_are_not_enforced() {
-        for goal_use in [GoalUse::Shown, GoalUse::Waived] {
+        for goal_use in [GoalPolicy::ReportOnly, GoalPolicy::Waived] {
             for (msgs_per_op, is_met) in [(24.0, true), (31.0, false)] {
                 let mut result = SuiteResult::example_3d(&[msgs_per_op]);
-                result.suite.goal_use = goal_use;
-                assert_eq!(result.is_met(), is_met);
+                result.suite.goal_policy = goal_use;
+                assert_eq!(result.is_passing(), is_met);
                 assert_eq!(
                     result.missed_goals().is_empty(),
-                    goal_use == GoalUse::Waived
+                    goal_use == GoalPolicy::Waived
                 );
             }
         }

@@ -23,7 +23,7 @@ pub struct Spread {
 
 impl Spread {
     /// Returns the spread of a metric over the runs that measured it, or `None` if none did.
-    pub fn of(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
+    pub fn from_runs(runs: &[RunResult], metric: &Metric) -> Option<Spread> {
         let mut values: Vec<f64> = runs
             .iter()
             .filter_map(|run| run.metrics()?.values.get(metric).copied())
@@ -39,8 +39,8 @@ impl Spread {
 
 /// Returns the worst value of a metric in any run.
 pub(super) fn worst_value(runs: &[RunResult], metric: &Metric) -> Option<f64> {
-    let spread = Spread::of(runs, metric)?;
-    Some(if metric.is_least() {
+    let spread = Spread::from_runs(runs, metric)?;
+    Some(if metric.has_lower_bound_target() {
         spread.min
     } else {
         spread.max
@@ -65,7 +65,7 @@ pub(super) fn missed_targets(
             return Some(missing_metric_message(metric, metrics));
         }
         let value = worst_value(runs, metric).filter(|&v| !metric.is_within(v, target))?;
-        let mut value_text = number(metric, value);
+        let mut value_text = format_metric_value(metric, value);
         // Print more digits if the rounded value would appear to meet the target.
         if value_text
             .parse()
@@ -73,7 +73,11 @@ pub(super) fn missed_targets(
         {
             value_text = rounded(value, 7);
         }
-        let direction = if metric.is_least() { "below" } else { "above" };
+        let direction = if metric.has_lower_bound_target() {
+            "below"
+        } else {
+            "above"
+        };
         let (name, unit) = description_and_unit(metric);
         Some(format!(
             "{name} is {value_text}{unit}, {direction} {target_label} of {target}{unit}"
@@ -115,8 +119,8 @@ pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String>
         format!(
             "{} {} {} {mark}",
             metric.name(),
-            number_or_dash(metric, value),
-            bound(metric, limit)
+            format_metric_or_dash(metric, value),
+            format_bound(metric, limit)
         )
     };
     let metrics: Vec<String> = suite.limits.iter().map(format_metric).collect();
@@ -125,7 +129,7 @@ pub fn format_against_limits(suite: &Suite, metrics: &Metrics) -> Option<String>
 }
 
 /// Formats the value of a metric with a suitable number of decimals.
-pub fn number(metric: &Metric, value: f64) -> String {
+pub fn format_metric_value(metric: &Metric, value: f64) -> String {
     match metric {
         // Use more decimals, so that a fraction just below 1 is not rounded to 1.
         Metric::Ok if value > 0.999 => rounded(value, 5),
@@ -137,14 +141,18 @@ pub fn number(metric: &Metric, value: f64) -> String {
     }
 }
 
-/// Formats the value of a metric as [`number`] does, or returns a dash if the metric was not measured.
-pub fn number_or_dash(metric: &Metric, value: Option<f64>) -> String {
-    value.map_or("–".to_owned(), |value| number(metric, value))
+/// Formats the value of a metric as [`format_metric_value`] does, or returns a dash if the metric was not measured.
+pub fn format_metric_or_dash(metric: &Metric, value: Option<f64>) -> String {
+    value.map_or("–".to_owned(), |value| format_metric_value(metric, value))
 }
 
 /// Formats a target as an inequality, such as `≤ 30`.
-pub fn bound(metric: &Metric, target: f64) -> String {
-    let sign = if metric.is_least() { "≥" } else { "≤" };
+pub fn format_bound(metric: &Metric, target: f64) -> String {
+    let sign = if metric.has_lower_bound_target() {
+        "≥"
+    } else {
+        "≤"
+    };
     format!("{sign} {target}")
 }
 

@@ -34,7 +34,7 @@ pub(super) fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Opti
     let Some(earlier_run) = find_earlier_failure(spec, seed) else {
         return Ok(None);
     };
-    if run_in_memory(spec, seed)?.flaw().is_some() {
+    if run_in_memory(spec, seed)?.bug_reason().is_some() {
         return Ok(None);
     }
     eprint_line(format_args!(
@@ -44,7 +44,7 @@ pub(super) fn find_failing_variation(spec: &TestSpec, seed: Seed) -> Result<Opti
     ));
     let first_failing = find_on_all_cores(1..=VARIATION_COUNT, |number| {
         let passes = run_in_memory(&variation(spec, number), seed)
-            .is_ok_and(|result| result.flaw().is_none());
+            .is_ok_and(|result| result.bug_reason().is_none());
         (!passes).then_some(number)
     });
     if Interrupts::watch()?.arrived() {
@@ -96,6 +96,6 @@ fn find_earlier_failure(spec: &TestSpec, seed: Seed) -> Option<String> {
         .take(RECENT_RUNS_TO_SEARCH)
         .map(|path| RunDirectory::open(path))
         .find(is_from_other_build)?;
-    StoredRun::read(&earlier_run).result?.flaw()?;
+    StoredRun::read(&earlier_run).result?.bug_reason()?;
     Some(earlier_run.path().display().to_string())
 }

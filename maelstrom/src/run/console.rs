@@ -192,7 +192,7 @@ impl Observer for Console {
             (true, Kind::Invoke) => self.operation_count += 1,
             (true, Kind::Fail | Kind::Info) => self.failure_count += 1,
             (true, Kind::Ok) => {}
-            (false, _) => self.faults.see(operation),
+            (false, _) => self.faults.observe(operation),
         }
     }
 

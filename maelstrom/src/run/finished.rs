@@ -17,7 +17,7 @@ use eddy_bench::runner::{Recovery, Warning, WarningKind};
 const MAX_MESSAGES_AFTER_INTERRUPT: u64 = 100_000;
 
 /// A run that has been checked.
-pub struct Finished {
+pub struct FinishedRun {
     /// The results of the checkers.
     pub results: Results,
     /// The history of client operations.
@@ -41,7 +41,7 @@ pub struct Finished {
     pub(super) has_pending_pages: bool,
 }
 
-impl Finished {
+impl FinishedRun {
     /// Returns the path of the run's HTML report, or `None` if the report could not be written.
     pub fn page(&self) -> Option<PathBuf> {
         let page = self.directory.join("index.html");
@@ -72,7 +72,7 @@ impl Finished {
 /// A run whose verdict is known and stored. The files that are slow to write for a large run are still pending: the
 /// history in formats other than EDN, and the report pages.
 pub struct CheckedRun {
-    pub(super) finished: Finished,
+    pub(super) finished: FinishedRun,
     pub(super) directory: RunDirectory,
     pub(super) journal: Journal,
     /// The messages of the run, if they have been read back from the log.
@@ -83,14 +83,14 @@ pub struct CheckedRun {
 
 impl CheckedRun {
     /// Returns the run with its verdict.
-    pub fn finished(&self) -> &Finished {
+    pub fn finished(&self) -> &FinishedRun {
         &self.finished
     }
 
     /// Replays a simulated run with modified faults to identify the cause of its anomaly. Does nothing if the run
     /// turned out to be nondeterministic.
     pub fn find_cause_by_replay(&mut self, replay: Replay<'_>) {
-        let Finished {
+        let FinishedRun {
             results,
             history,
             warnings,
@@ -102,7 +102,8 @@ impl CheckedRun {
         if results.workload().verdict() != Verdict::Invalid || is_nondeterministic {
             return;
         }
-        let (messages, _) = report::explain(self.directory.path(), history, None, None);
+        let (messages, _) =
+            report::explain_first_anomaly(self.directory.path(), history, None, None);
         if let Some(messages) = messages.filter(|table| !table.is_truncated()) {
             self.console.info("Looking for the cause");
             results.explain_by_replay(history, &messages, replay);
@@ -122,12 +123,16 @@ impl CheckedRun {
         } = self;
         if finished.results.verdict() != Verdict::Valid && !skips_messages {
             let results = Some(&mut finished.results);
-            let (message_table, warnings) =
-                report::explain(directory.path(), &finished.history, Some(journal), results);
+            let (message_table, warnings) = report::explain_first_anomaly(
+                directory.path(),
+                &finished.history,
+                Some(journal),
+                results,
+            );
             *messages = message_table;
             finished.write_errors.extend(warnings);
         }
-        report::attach_reports(&mut finished.results, None, None, None);
+        report::record_report_status(&mut finished.results, None, None, None);
         let console = &mut self.console;
         self.interrupts.run_uninterrupted(|| {
             finished.write_results(directory);
@@ -150,7 +155,7 @@ impl CheckedRun {
     }
 
     /// Writes the remaining files, using two threads.
-    pub fn write_files(self) -> Finished {
+    pub fn write_files(self) -> FinishedRun {
         let skips_messages = self.skips_messages();
         let CheckedRun {
             mut finished,
@@ -180,9 +185,11 @@ impl CheckedRun {
                     );
                     (None, vec![note])
                 }
-                None => report::explain(directory.path(), history, Some(&journal), None),
+                None => {
+                    report::explain_first_anomaly(directory.path(), history, Some(&journal), None)
+                }
             };
-            write_errors.extend(report::draw(
+            write_errors.extend(report::write_pages(
                 directory.path(),
                 &summary,
                 messages.as_ref(),

@@ -16,7 +16,7 @@ mod summary;
 mod unchecked;
 mod warnings;
 
-pub use finished::{CheckedRun, Finished};
+pub use finished::{CheckedRun, FinishedRun};
 pub use perform::{Crashed, LiveSession, perform, run_and_check};
 pub use real_time_check::fails_only_in_simulation;
 pub use replay::WHY_REPLAYS_DIFFER;

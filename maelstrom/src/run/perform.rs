@@ -8,14 +8,14 @@ use eddy_bench::store::write_warnings;
 
 use super::recorder::{Recorder, SCHEDULE_FILE};
 use super::replay::verify_stored_replay;
-use super::{CheckedRun, Finished, housekeeping, unchecked};
+use super::{CheckedRun, FinishedRun, housekeeping, unchecked};
 use crate::check::{self, Results, Verdict};
 use crate::live::Live;
 use crate::report::{self, RunDirectory, RunRecord, RunSummary};
 use crate::results::{Metrics, format_against_limits};
 use crate::seed::Seed;
 use crate::spec::{Output, RunPlan, TestSpec, Verbosity, is_fatal_to_all_runs, record};
-use crate::steering::Person;
+use crate::steering::InteractiveSteering;
 use eddy_bench::host::{Interrupted, Interrupts, SupervisedHost};
 use eddy_bench::runner::{self, Observer, Outcome, Plan, RecordedPrefix};
 
@@ -24,7 +24,7 @@ pub struct LiveSession<'a> {
     /// The server that shows the run.
     pub live: &'a Live,
     /// The source of the commands that users send to the cluster, such as faults to inject.
-    pub commands: Person,
+    pub commands: InteractiveSteering,
     /// Set if this run resumes an earlier run. Holds the recorded events up to the resume point, and the shell command
     /// that resumes from the same point.
     pub prefix: Option<(RecordedPrefix, String)>,
@@ -63,12 +63,12 @@ impl std::error::Error for Crashed {}
 /// # Errors
 ///
 /// Returns the same errors as [`run_and_check`].
-pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<Finished> {
+pub fn perform(spec: &TestSpec, seed: Seed, verbosity: Verbosity) -> Result<FinishedRun> {
     run_and_check(spec, seed, verbosity, Output::Summary, None).map(CheckedRun::write_files)
 }
 
 /// Performs one run, optionally with live viewers, and checks it. On return, the store contains the verdict, the
-/// operations and the messages. A failure to write a file does not affect the verdict; see [`Finished::write_errors`].
+/// operations and the messages. A failure to write a file does not affect the verdict; see [`FinishedRun::write_errors`].
 ///
 /// Ctrl-C and SIGTERM end the run, and the history so far is checked. The first signal does not stop the analysis. A
 /// second signal prints an unknown verdict in the `output` format and ends this process.
@@ -173,7 +173,7 @@ pub fn run_and_check(
             .warnings
             .extend(verify_stored_replay(spec, seed, &directory, &mut console));
     }
-    let finished = Finished {
+    let finished = FinishedRun {
         results,
         history: outcome.history,
         record,
@@ -244,7 +244,9 @@ fn run_cluster(
     if let Some(session) = session {
         host = host.watch_states(true);
         let waker = host.waker()?;
-        session.live.attach(directory.path(), move || waker.wake());
+        session
+            .live
+            .attach_run(directory.path(), move || waker.wake());
         plan.prefix = session.prefix.map(|(prefix, _)| prefix);
         plan.steering = Some(Box::new(session.commands));
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use eddy_bench::host::TooManyMessages;
 
 use crate::check::Verdict;
-use crate::results::{Ending, RunResult};
+use crate::results::{RunResult, RunTermination};
 use crate::seed::Seed;
 use crate::simulation::{Run, WarningKind};
 use crate::spec::{RunPlan, TestSpec};
@@ -23,9 +23,9 @@ const TIME_LIMIT: Duration = Duration::from_secs(3);
 pub fn fails_only_in_simulation(spec: &TestSpec, seed: Seed, result: &RunResult) -> Option<String> {
     let has_stalled = result.verdict() != Some(Verdict::Valid)
         && result.warning(WarningKind::SilentNode).is_some();
-    let symptom = match result.ending {
-        Ending::Aborted => "aborts",
-        Ending::Checked(_) if has_stalled => "stalls",
+    let symptom = match result.termination {
+        RunTermination::Aborted => "aborts",
+        RunTermination::Checked(_) if has_stalled => "stalls",
         _ => return None,
     };
     let short_test = shortened_test(spec)?;

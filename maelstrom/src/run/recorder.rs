@@ -50,7 +50,7 @@ impl Recorder {
         let messages = File::create(&messages)
             .map(|file| match &reporter {
                 None => MessageLog::new(file),
-                Some(reporter) => MessageLog::new(reporter.with_messages(file)).at_once(),
+                Some(reporter) => MessageLog::new(reporter.tee_message_log(file)).at_once(),
             })
             .with_context(|| format!("{}", messages.display()));
         let has_commands = spec.commands.is_some() || reporter.is_some();

@@ -8,11 +8,11 @@ use eddy_bench::stderr::eprint_line;
 
 use super::replay::{find_replay_difference, replay_differs_warning};
 use super::warnings::summarize_by_kind;
-use super::{Crashed, Finished, perform};
+use super::{Crashed, FinishedRun, perform};
 use crate::check::{Results, Verdict};
 use crate::history::History;
 use crate::report;
-use crate::results::{Ending, Metrics, RunResult, is_valid_in_eddy};
+use crate::results::{Metrics, RunResult, RunTermination, is_valid_in_eddy};
 use crate::seed::Seed;
 use crate::simulation::{Run, Warning};
 use crate::spec::{RunPlan, TestSpec, Verbosity, command_line, record};
@@ -66,27 +66,27 @@ pub fn failed_run(spec: &TestSpec, seed: Seed, error: &anyhow::Error) -> RunResu
     let crash = error.downcast_ref::<Crashed>();
     let cause = crash.map_or_else(|| format!("{error:#}"), |crash| crash.cause.clone());
     let ending = if crash.is_some() || spec.config.command().is_err() {
-        Ending::Aborted
+        RunTermination::Aborted
     } else if error.is::<CannotSimulate>() {
-        Ending::NotSimulated
+        RunTermination::NotSimulated
     } else {
-        Ending::HarnessError
+        RunTermination::HarnessError
     };
     RunResult {
         seed: Some(seed.0),
-        ending,
-        replay: Some(command_line(spec, seed)),
+        termination: ending,
+        replay_command: Some(command_line(spec, seed)),
         directory: crash.map(|crash| crash.directory.clone()),
         ..RunResult::aborted(cause)
     }
 }
 
-impl Finished {
+impl FinishedRun {
     /// Returns the result of the run.
     pub fn to_result(&self) -> RunResult {
         RunResult {
             seed: Some(self.record.seed),
-            replay: self.record.command.clone(),
+            replay_command: self.record.command.clone(),
             directory: Some(self.directory.clone()),
             recovery: self.recovery.clone(),
             ..result_from_checkers(
@@ -132,7 +132,7 @@ pub fn result_of(spec: &TestSpec, seed: Seed, run: &Run) -> RunResult {
     };
     RunResult {
         seed: Some(seed.0),
-        replay: Some(command_line(spec, seed)),
+        replay_command: Some(command_line(spec, seed)),
         operations: run.operations(),
         virtual_time: run.virtual_time(),
         recovery: run.try_recovery().cloned(),
@@ -156,6 +156,6 @@ fn result_from_checkers(
         anomalies: results.failures(),
         warnings: warnings.to_vec(),
         denied_warnings: is_denied.then(|| lines.join("\n")),
-        ..RunResult::checked(Metrics::read(&edn, history))
+        ..RunResult::from_metrics(Metrics::read(&edn, history))
     }
 }

@@ -7,12 +7,12 @@ use eddy_bench::stderr::eprint_line;
 use super::changed_program::find_failing_variation;
 use super::console::print;
 use super::{
-    CheckedRun, Crashed, Finished, failed_run, fails_only_in_simulation, housekeeping,
+    CheckedRun, Crashed, FinishedRun, failed_run, fails_only_in_simulation, housekeeping,
     run_and_check, shrink,
 };
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::results::{Ending, RunResult};
+use crate::results::{RunResult, RunTermination};
 use crate::seed::Seed;
 use crate::spec::{Reporting, TestSpec};
 
@@ -53,7 +53,7 @@ pub fn run_and_print(
         ));
     }
     if finished.is_interrupted {
-        result.ending = Ending::Aborted;
+        result.termination = RunTermination::Aborted;
     }
     Ok(result)
 }
@@ -77,7 +77,7 @@ fn finish_run(
     checked_run: CheckedRun,
     reporting: &Reporting,
     workbench: &Workbench,
-) -> Result<Finished> {
+) -> Result<FinishedRun> {
     let output = reporting.output();
     let is_invalid = checked_run.finished().results.verdict() == Verdict::Invalid;
     if !(reporting.shrink && is_invalid) || Interrupts::watch()?.arrived() {

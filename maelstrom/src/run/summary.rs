@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use super::as_maelstrom;
 use super::console::print;
 use super::warnings::summarize_by_kind;
-use super::{CheckedRun, Finished};
+use super::{CheckedRun, FinishedRun};
 use crate::check::{Availability, Results, Verdict};
 use crate::report::{MESSAGES_FILE, RunSummary};
 use crate::simulation::Warning;
-use crate::spec::{Output, this_program};
+use crate::spec::{Output, own_program_name};
 use eddy_bench::stderr::eprint_line;
 use eddy_bench::store::{stable_latency, value_at};
-use eddy_bench::terminal::{Colour, print_in};
+use eddy_bench::terminal::{Color, print_in};
 use eddy_bench::text::{self, counted, cut_off};
 use serde_json::Value as Json;
 
@@ -45,7 +45,7 @@ pub struct Summary<'a> {
     pub directory: Option<&'a Path>,
 }
 
-impl Finished {
+impl FinishedRun {
     /// Prints the results of the run.
     pub fn print(&self, output: Output) {
         let summary = Summary {
@@ -63,7 +63,7 @@ impl CheckedRun {
     /// Prints the results of the run and writes its files. A summary is printed before the files are written, because
     /// writing a large run takes a while. The other output formats are printed afterward, because they include data
     /// that is added while writing.
-    pub fn print_and_write_files(self, output: Output) -> Finished {
+    pub fn print_and_write_files(self, output: Output) -> FinishedRun {
         if output != Output::Summary {
             let finished = self.write_files();
             finished.print(output);
@@ -102,7 +102,7 @@ impl Summary<'_> {
             if line == verdict.name().to_uppercase() {
                 print_in(verdict_color(verdict), &line);
             } else if line.starts_with(NOT_SOLVED_PREFIX) {
-                print_in(Colour::Red, &line);
+                print_in(Color::Red, &line);
             } else {
                 print(&line);
             }
@@ -140,7 +140,7 @@ impl Summary<'_> {
             ));
         }
         if verdict != Verdict::Valid {
-            let program = this_program();
+            let program = own_program_name();
             let logs = self.directory.map(|directory| {
                 let logs = directory.join("node-logs");
                 let messages = if directory.join(MESSAGES_FILE).is_file() {
@@ -284,11 +284,11 @@ pub fn verdict_line(verdict: Verdict) -> &'static str {
     }
 }
 
-fn verdict_color(verdict: Verdict) -> Colour {
+fn verdict_color(verdict: Verdict) -> Color {
     match verdict {
-        Verdict::Valid => Colour::Green,
-        Verdict::Invalid => Colour::Red,
-        Verdict::Unknown => Colour::Yellow,
+        Verdict::Valid => Color::Green,
+        Verdict::Invalid => Color::Red,
+        Verdict::Unknown => Color::Yellow,
     }
 }
 
@@ -383,7 +383,7 @@ mod tests {
         );
         let next = format!(
             "next:   {} workloads g-set (what the checker requires); node logs: store/node-logs",
-            this_program()
+            own_program_name()
         );
         assert!(lines.contains(&next), "{lines:?}");
         assert!(lines.last().unwrap().starts_with("Analysis invalid!"));

@@ -25,7 +25,7 @@ pub fn command_line(spec: &TestSpec, seed: Seed) -> String {
     };
     format!(
         "{} test {bench_option}{}",
-        this_program(),
+        own_program_name(),
         config.to_shell()
     )
 }
@@ -36,14 +36,14 @@ pub fn command_line_without_seed(spec: &TestSpec) -> String {
 }
 
 /// Returns this program's name for use in commands: `eddy`, or the path of a custom binary with extra workloads.
-pub fn this_program() -> String {
+pub fn own_program_name() -> String {
     let program = std::env::args().next();
     display_name_for(&program.unwrap_or_default())
 }
 
 fn display_name_for(path: &str) -> String {
     match Path::new(path).file_name() {
-        Some(name) if name != "eddy" => quoted(path),
+        Some(name) if name != "eddy" => shell_quote(path),
         // Assume that `eddy` is on the PATH, as all other commands that Eddy prints do.
         _ => "eddy".to_owned(),
     }
@@ -51,7 +51,7 @@ fn display_name_for(path: &str) -> String {
 
 impl TestConfig {
     /// Returns the arguments of `eddy test` that parse to this configuration.
-    pub fn to_words(&self) -> Vec<String> {
+    pub fn to_args(&self) -> Vec<String> {
         fn text(value: Option<impl ToString>) -> Option<String> {
             value.map(|value| value.to_string())
         }
@@ -123,7 +123,7 @@ impl TestConfig {
 
     /// Returns the arguments of `eddy test`, quoted for a shell.
     pub fn to_shell(&self) -> String {
-        Vec::from_iter(self.to_words().iter().map(|word| quoted(word))).join(" ")
+        Vec::from_iter(self.to_args().iter().map(|word| shell_quote(word))).join(" ")
     }
 }
 
@@ -191,7 +191,7 @@ fn are_numbered_from(nodes: &[String], first: usize) -> bool {
 }
 
 /// Quotes a word for a shell, if necessary.
-pub fn quoted(word: &str) -> String {
+pub fn shell_quote(word: &str) -> String {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
     if !word.is_empty() && word.chars().all(is_safe) {
         word.to_owned()

@@ -171,7 +171,7 @@ pub struct TestConfig {
 
 impl TestConfig {
     /// Returns `base`, overridden by the options of this configuration. Node arguments are appended.
-    pub fn over(self, base: TestConfig) -> TestConfig {
+    pub fn layered_over(self, base: TestConfig) -> TestConfig {
         let mut workload_options = base.workload_options;
         workload_options.extend(self.workload_options);
         TestConfig {

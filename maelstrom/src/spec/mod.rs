@@ -21,9 +21,11 @@ use std::path::Path;
 use std::time::Duration;
 
 pub use args::TestArgs;
-pub use command_line::{command_line, command_line_without_seed, quoted, this_program};
+pub use command_line::{command_line, command_line_without_seed, own_program_name, shell_quote};
 pub use config::TestConfig;
-pub use official::{Conditions, OfficialTest, applicable_options, challenges_of, official_tests};
+pub use official::{
+    Conditions, OfficialTest, applicable_options, matching_challenges, official_tests,
+};
 pub use record::record;
 pub use reporting::{Output, Reporting, Verbosity};
 pub use run_plan::{RunPlan, is_fatal_to_all_runs};
@@ -59,7 +61,7 @@ pub struct TestSpec {
     /// The timed commands to execute during the run, such as the contents of the `--schedule` file.
     pub commands: Option<steering::Schedule>,
     /// The official challenges that match this test. The run summary shows Fly.io's limits for each of them.
-    pub official: Vec<Suite>,
+    pub official_suites: Vec<Suite>,
     /// A simulated run aborts once the nodes have sent this many messages in total.
     pub message_limit: Option<u64>,
 }
@@ -164,7 +166,7 @@ impl TestConfig {
             latency,
             commands,
             config: self,
-            official: Vec::new(),
+            official_suites: Vec::new(),
         };
         if spec.config.shrunk.is_some() {
             RunPlan::new(&spec, spec.config.first_seed())?;

@@ -42,7 +42,7 @@ fn parse_official_tests() -> Vec<OfficialTest> {
 }
 
 /// Returns the challenges whose official test matches a stored run.
-pub fn challenges_of(record: &RunRecord) -> Vec<Suite> {
+pub fn matching_challenges(record: &RunRecord) -> Vec<Suite> {
     Conditions::of(record).map_or_else(Vec::new, |conditions| conditions.challenges())
 }
 

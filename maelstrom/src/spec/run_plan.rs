@@ -104,7 +104,7 @@ impl RunPlan<'_> {
             swarm_sample: None,
         };
         if test.config.swarm {
-            let swarm_sample = test.swarm().draw(seed);
+            let swarm_sample = test.swarm().sample(seed);
             run.fault_free_tail = swarm_sample.fault_free_tail();
             run.latency = swarm_sample.latency();
             run.settings = Settings {
@@ -223,7 +223,7 @@ impl RunPlan<'_> {
 
     fn run_in_memory(&self, mut plan: Plan, host: impl Host) -> Result<Run> {
         plan.keeps_states = true;
-        Run::perform(plan, host, self.summary()).unless_failure(is_fatal_to_all_runs)
+        Run::perform(plan, host, self.summary()).error_if_fatal(is_fatal_to_all_runs)
     }
 
     /// Returns the host that runs the nodes in virtual time. Their logs are written to `log_dir`, if it is given.
@@ -253,7 +253,7 @@ impl RunPlan<'_> {
         if deviates_from_options {
             &[]
         } else {
-            &self.test.official
+            &self.test.official_suites
         }
     }
 

@@ -55,7 +55,7 @@ pub struct Suite {
     pub goals: BTreeMap<Metric, f64>,
     /// How a missed goal is treated.
     #[serde(skip)]
-    pub goal_use: GoalUse,
+    pub goal_policy: GoalPolicy,
     /// Whether the program is one of the solutions that ship with Eddy (either the final solution or the simple
     /// one-file version).
     #[serde(skip)]
@@ -64,23 +64,26 @@ pub struct Suite {
 
 /// How a missed goal is treated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum GoalUse {
+pub enum GoalPolicy {
     /// A miss fails the suite.
     #[default]
     Enforced,
-    /// A miss fails the suite in simulation. In real time, this variant behaves like [`GoalUse::Shown`], because our
+    /// A miss fails the suite in simulation. In real time, this variant behaves like [`GoalPolicy::Shown`], because our
     /// own goals leave no slack for jitter.
     EnforcedInSimulation,
     /// A miss is reported, but does not fail the suite.
-    Shown,
+    ReportOnly,
     /// A miss is ignored, because the goals were set for another program.
     Waived,
 }
 
-impl GoalUse {
+impl GoalPolicy {
     /// Returns whether a missed goal fails the suite.
     pub fn is_enforced(self) -> bool {
-        matches!(self, GoalUse::Enforced | GoalUse::EnforcedInSimulation)
+        matches!(
+            self,
+            GoalPolicy::Enforced | GoalPolicy::EnforcedInSimulation
+        )
     }
 }
 
@@ -120,7 +123,9 @@ impl Suite {
 
     /// Returns the suites for Fly.io's challenges, in challenge order.
     pub fn official() -> Vec<Suite> {
-        Suite::for_any_program(Suite::named("all").expect("the built-in suites are well-formed"))
+        Suite::filter_for_other_program(
+            Suite::named("all").expect("the built-in suites are well-formed"),
+        )
     }
 
     /// Returns a suite that runs a workload with the default options.
@@ -133,7 +138,7 @@ impl Suite {
             options: vec!["-w".to_owned(), workload.to_owned()],
             limits: BTreeMap::new(),
             goals: BTreeMap::new(),
-            goal_use: GoalUse::Waived,
+            goal_policy: GoalPolicy::Waived,
             is_our_solution: false,
         }
     }
@@ -163,7 +168,7 @@ impl Suite {
         let prefix = format!("{name}-");
         let is_selected = |suite: &Suite| {
             name == "all"
-                || suite.is_called(name)
+                || suite.has_name(name)
                 || suite.name.starts_with(&prefix)
                 || suite.challenge_group() == Some(name)
         };
@@ -186,7 +191,7 @@ impl Suite {
     }
 
     /// Returns whether `name` is the suite's name or the number of its challenge.
-    pub fn is_called(&self, name: &str) -> bool {
+    pub fn has_name(&self, name: &str) -> bool {
         self.name == name
             || self
                 .challenge
@@ -203,7 +208,7 @@ impl Suite {
     /// Filters built-in suites for a program other than our final solution. Keeps only the official tests if there are
     /// any. Otherwise, keeps only the suites without node arguments, because such arguments are specific to our
     /// solution. If every suite has arguments, keeps them all.
-    pub fn for_any_program(mut suites: Vec<Suite>) -> Vec<Suite> {
+    pub fn filter_for_other_program(mut suites: Vec<Suite>) -> Vec<Suite> {
         if suites.iter().any(|suite| suite.challenge.is_some()) {
             suites.retain(|suite| suite.challenge.is_some());
         } else if suites.iter().any(|suite| suite.args.is_empty()) {
@@ -214,10 +219,10 @@ impl Suite {
 
     /// Adapts this built-in suite to a different program. The program receives `args` instead of the suite's arguments,
     /// and the suite's goals are waived.
-    pub fn for_program_with(&self, args: &[String]) -> Suite {
+    pub fn adapt_to_program(&self, args: &[String]) -> Suite {
         Suite {
             args: args.to_vec(),
-            goal_use: GoalUse::Waived,
+            goal_policy: GoalPolicy::Waived,
             ..self.clone()
         }
     }
@@ -237,7 +242,7 @@ impl Suite {
         let goal = self
             .goals
             .get(metric)
-            .filter(|_| self.goal_use.is_enforced());
+            .filter(|_| self.goal_policy.is_enforced());
         let targets = self.limits.get(metric).into_iter().chain(goal).copied();
         targets.reduce(|a, b| if metric.is_within(a, b) { a } else { b })
     }
@@ -310,7 +315,7 @@ mod tests {
 
     #[test]
     fn official_tests_are_preferred_for_other_programs() {
-        let select = |name| Suite::for_any_program(Suite::named(name).unwrap());
+        let select = |name| Suite::filter_for_other_program(Suite::named(name).unwrap());
         assert_eq!(names(&select("broadcast")), names(&select("3")));
         assert_eq!(
             names(&select("broadcast-partition")),
@@ -325,7 +330,7 @@ mod tests {
         suite.goals.insert(Metric::MsgsPerOp, 1.1);
         assert_eq!(suite.target(&Metric::MsgsPerOp), Some(1.1));
         assert_eq!(suite.target(&Metric::P99), None);
-        suite.goal_use = GoalUse::Waived;
+        suite.goal_policy = GoalPolicy::Waived;
         assert_eq!(suite.target(&Metric::MsgsPerOp), Some(30.0));
         assert_eq!(suite.target(&Metric::Ok), None);
     }

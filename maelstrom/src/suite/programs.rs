@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use super::{GoalUse, Suite};
+use super::{GoalPolicy, Suite};
 
 /// The node options that select a lesson step. A lesson improves its solution in steps, and each solution that ships
 /// with Eddy contains the code for every step.
@@ -31,16 +31,16 @@ impl Suite {
         let is_other_program = bin.is_some() || node_args.iter().any(|word| selects_step(word));
         let is_bundled = bin.is_none() && bin_dir.is_none();
         if is_other_program {
-            suites = Suite::for_any_program(suites);
+            suites = Suite::filter_for_other_program(suites);
         }
         for suite in &mut suites {
             if is_other_program {
                 suite.args.clear();
             }
-            suite.goal_use = if bin.is_none() && node_args.is_empty() {
-                GoalUse::EnforcedInSimulation
+            suite.goal_policy = if bin.is_none() && node_args.is_empty() {
+                GoalPolicy::EnforcedInSimulation
             } else {
-                GoalUse::Waived
+                GoalPolicy::Waived
             };
             suite.is_our_solution =
                 is_bundled && (node_args.is_empty() || node_args == ONE_FILE_ARGS);

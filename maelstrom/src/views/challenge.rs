@@ -3,26 +3,26 @@
 
 use std::iter::repeat;
 
-use eddy_bench::terminal::{Colour, print, print_in};
+use eddy_bench::terminal::{Color, print, print_in};
 use eddy_bench::text::counted;
 
-use super::conditions;
+use super::describe_conditions;
 use super::recovery::Recoveries;
-use super::scorecard::{Card, Comparison, Line};
-use super::swarm::SwarmScreen;
+use super::scorecard::{Comparison, Scorecard, ScorecardLine};
+use super::swarm::SwarmReport;
 use crate::harness::{Challenge, Job, Purpose};
 use crate::results::{Assessment, Bench, Metric, RunResult, SuiteResult};
 use crate::simulation::{Warning, WarningKind};
-use crate::spec::{Reporting, TestConfig, TestSpec, quoted, this_program};
+use crate::spec::{Reporting, TestConfig, TestSpec, own_program_name, shell_quote};
 use crate::suite::Suite;
-use crate::table::{Table, aligned, wrapped};
+use crate::table::{Table, align_columns, wrap_text};
 
 /// The maximum number of warning kinds to show.
 const WARNINGS_MAX: usize = 3;
 
 /// The terminal report on the user's attempt at a challenge, with one job (a test and its seeds) and one result for
 /// each part of the challenge, such as 3a and 3b.
-pub struct Screen<'a> {
+pub struct ChallengeReport<'a> {
     pub challenge: &'a Challenge,
     /// The options that the user passed.
     pub config: &'a TestConfig,
@@ -31,11 +31,11 @@ pub struct Screen<'a> {
     pub results: &'a [SuiteResult],
 }
 
-impl Screen<'_> {
+impl ChallengeReport<'_> {
     /// Prints a line for each part, and then the details of the part at `detail_index`, if any.
     pub fn print(&self, detail_index: Option<usize>) {
         if let Purpose::Search(strategies) = &self.jobs[0].purpose {
-            let screen = SwarmScreen {
+            let screen = SwarmReport {
                 name: &self.challenge.name,
                 config: self.config,
                 reporting: self.reporting,
@@ -46,7 +46,7 @@ impl Screen<'_> {
         }
         let program = self.config.program().display().to_string();
         let suites = self.challenge.suites.iter().cloned();
-        let card = Card::new(suites.zip(repeat(Some(program))), self.results.to_vec());
+        let card = Scorecard::new(suites.zip(repeat(Some(program))), self.results.to_vec());
         if self.reporting.json {
             return print(&format!("{:#}", card.to_json()));
         }
@@ -63,31 +63,31 @@ impl Screen<'_> {
     }
 
     /// Prints the assessment of one part in one line.
-    fn print_headline(&self, index: usize, line: &Line) {
+    fn print_headline(&self, index: usize, line: &ScorecardLine) {
         let result = &self.results[index];
         let assessment = result.assessment();
         let color = match assessment {
-            Assessment::Solved => Colour::Green,
-            Assessment::NotSolved(_) => Colour::Red,
-            Assessment::Inconclusive(_) => Colour::Yellow,
+            Assessment::Solved => Color::Green,
+            Assessment::NotSolved(_) => Color::Red,
+            Assessment::Inconclusive(_) => Color::Yellow,
         };
         let headline = format!(
             "{}: {} ({}; {} {})",
             line.title(),
             assessment.name().to_uppercase(),
-            conditions(&self.jobs[index].spec),
+            describe_conditions(&self.jobs[index].spec),
             counted(result.runs.len(), "run"),
             result.bench.phrase()
         );
         print_in(color, &headline);
     }
 
-    fn format_details(&self, index: usize, line: &Line) -> String {
+    fn format_details(&self, index: usize, line: &ScorecardLine) -> String {
         let (result, spec) = (&self.results[index], &self.jobs[index].spec);
         let assessment = result.assessment();
         // The details describe one run: the run that best shows the failure, or else the first run.
-        let featured_run = result.runs.get(result.witness().unwrap_or(0));
-        let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrapped(reason, "")));
+        let featured_run = result.runs.get(result.failing_run_index().unwrap_or(0));
+        let mut remarks = Vec::from_iter(assessment.reason().map(|reason| wrap_text(reason, "")));
         remarks.extend(featured_run.and_then(crash_details));
         remarks.extend(
             featured_run
@@ -106,9 +106,9 @@ impl Screen<'_> {
         let caveat = if result.is_correct() {
             result.caveat()
         } else {
-            result.change_caveat()
+            result.custom_options_caveat()
         };
-        remarks.extend(caveat.map(|caveat| wrapped(&caveat, "")));
+        remarks.extend(caveat.map(|caveat| wrap_text(&caveat, "")));
         remarks.extend(format_warnings(result));
         let mut parts = vec![String::from_iter(
             remarks.iter().map(|remark| format!("{remark}\n")),
@@ -116,12 +116,12 @@ impl Screen<'_> {
         parts.extend(format_metrics(line, result));
         let mut links = Vec::new();
         if let Some(command) = featured_run
-            .and_then(|run| run.replay.as_ref())
+            .and_then(|run| run.replay_command.as_ref())
             .filter(|_| assessment != Assessment::Solved)
         {
             links.push(vec!["replay:".to_owned(), command.clone()]);
         }
-        if let Some(report) = featured_run.and_then(RunResult::report) {
+        if let Some(report) = featured_run.and_then(RunResult::report_path) {
             links.push(vec!["report:".to_owned(), report.display().to_string()]);
         }
         links.extend(
@@ -129,7 +129,7 @@ impl Screen<'_> {
                 .into_iter()
                 .map(|step| vec!["next:".to_owned(), step]),
         );
-        parts.push(aligned(&links));
+        parts.push(align_columns(&links));
         parts.join("\n").trim_end().to_owned()
     }
 
@@ -140,10 +140,10 @@ impl Screen<'_> {
         result: &SuiteResult,
         featured_run: Option<&RunResult>,
     ) -> Vec<String> {
-        let (eddy, suite) = (this_program(), &result.suite);
+        let (eddy, suite) = (own_program_name(), &result.suite);
         let program = program_options(&spec.config);
         let directory = featured_run.and_then(|run| run.directory.as_ref());
-        let directory = directory.map(|path| quoted(&path.to_string_lossy()));
+        let directory = directory.map(|path| shell_quote(&path.to_string_lossy()));
         let command_for_run = |command: &str, purpose: &str| {
             directory
                 .as_ref()
@@ -175,7 +175,9 @@ impl Screen<'_> {
                 };
                 vec![Some(swarm_command), Some(next_step)]
             }
-            Assessment::Inconclusive(_) if result.is_incomplete() || result.skipped.is_some() => {
+            Assessment::Inconclusive(_)
+                if result.is_incomplete() || result.skip_reason.is_some() =>
+            {
                 Vec::new()
             }
             Assessment::Inconclusive(_) if result.runs.iter().all(|run| run.is_valid_in_eddy) => {
@@ -216,7 +218,7 @@ impl Screen<'_> {
     }
 }
 
-fn format_metrics(line: &Line, result: &SuiteResult) -> Option<String> {
+fn format_metrics(line: &ScorecardLine, result: &SuiteResult) -> Option<String> {
     result.runs.iter().find_map(RunResult::metrics)?;
     let mut metrics = Vec::new();
     if line.has_multiple_nodes() {
@@ -272,7 +274,7 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
     let report = run
         .explanation
         .as_ref()
-        .filter(|_| run.flaw().is_some() && run.metrics().is_none())?;
+        .filter(|_| run.bug_reason().is_some() && run.metrics().is_none())?;
     let lines: Vec<&str> = report
         .lines()
         .skip(1)
@@ -285,7 +287,7 @@ pub(super) fn crash_details(run: &RunResult) -> Option<String> {
 fn format_warnings(result: &SuiteResult) -> Vec<String> {
     unreported_warnings(result)
         .take(WARNINGS_MAX)
-        .map(|warning| wrapped(&format!("warning: {warning}"), ""))
+        .map(|warning| wrap_text(&format!("warning: {warning}"), ""))
         .collect()
 }
 

@@ -47,27 +47,27 @@ fn suite_to_json(result: &SuiteResult) -> Json {
         .filter_map(|metric| Some((metric.name(), suite.target(metric)?)))
         .collect();
     let has_metrics = result.runs.iter().any(|run| run.metrics().is_some());
-    let rate = match (&result.settings, result.low_rate()) {
+    let rate = match (&result.settings, result.actual_rate_if_low()) {
         (Some(settings), Some(actual_rate)) => format!("{actual_rate:.0} of {}", settings.rate),
         (Some(settings), None) if has_metrics => settings.rate.to_string(),
         _ => "–".to_owned(),
     };
-    let assessment = result.skipped.is_none().then(|| result.assessment());
+    let assessment = result.skip_reason.is_none().then(|| result.assessment());
     json!({
         "suite": suite.name,
         "challenge": suite.challenge,
         "bench": result.bench.name(),
         "args": suite.args,
-        "met": result.is_met(),
+        "met": result.is_passing(),
         "status": assessment.as_ref().map(|assessment| assessment.name()),
         "reason": assessment.as_ref().and_then(|assessment| assessment.reason()),
         "caveat": result.caveat(),
-        "skipped": result.skipped,
+        "skipped": result.skip_reason,
         "op/s": rate,
         "targets": targets,
         "limits": metrics_by_name(&suite.limits),
         "goals": metrics_by_name(&suite.goals),
-        "goals-apply": suite.goal_use.is_enforced(),
+        "goals-apply": suite.goal_policy.is_enforced(),
         "runs": runs_to_json(&result.runs),
     })
 }
@@ -83,7 +83,7 @@ pub(super) fn runs_to_json(runs: &[RunResult]) -> Json {
         };
         json["directory"] = json!(run.directory);
         json["seed"] = json!(run.seed);
-        json["command"] = json!(run.replay);
+        json["command"] = json!(run.replay_command);
         json["warnings"] = run.warnings.iter().map(Warning::to_string).collect();
         json
     };

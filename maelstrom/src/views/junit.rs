@@ -51,16 +51,16 @@ impl Case {
     }
 
     /// Creates the test case for a run. `problem` is the reason why the run failed, if it did.
-    fn of_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
+    fn from_run(name: &str, run: &RunResult, problem: Option<String>) -> Case {
         let replay_warning = run.warning(WarningKind::ReplayDiffers);
         let format_failure = |problem: Option<String>| {
             let lines = [
                 problem,
                 run.explanation.clone(),
                 run.denied_warnings.clone(),
-                run.bug().map(|bug| format!("warning: {bug}")),
+                run.bug_warning().map(|bug| format!("warning: {bug}")),
                 replay_warning.map(|warning| format!("warning: {warning}")),
-                run.replay
+                run.replay_command
                     .as_ref()
                     .map(|command| format!("\nreplay: {command}")),
             ];
@@ -82,10 +82,10 @@ impl Case {
 /// test case with an error, which represents the runs that did not finish.
 pub fn seed_cases(job: &Job, runs: &[RunResult], is_incomplete: bool) -> Vec<Case> {
     let case = |run: &RunResult| {
-        Case::of_run(
+        Case::from_run(
             &format!("seed {}", run.seed.unwrap_or_default()),
             run,
-            run.flaw(),
+            run.bug_reason(),
         )
     };
     let reason = "Eddy ended before this run had a verdict";
@@ -98,17 +98,17 @@ pub fn cases(results: &[SuiteResult]) -> Vec<Case> {
     let mut cases = Vec::new();
     for result in results {
         let name = format!("{} on {}", result.suite.name, result.bench.name());
-        let inconclusive_reason = match Assessment::of(&result.suite, &result.runs) {
+        let inconclusive_reason = match Assessment::from_runs(&result.suite, &result.runs) {
             Assessment::Inconclusive(reason) if !result.is_excused_by_overload() => {
                 Some(format!("Inconclusive: {reason}"))
             }
             _ => None,
         };
         cases.extend(result.runs.iter().enumerate().map(|(run_index, run)| {
-            let problem = result.shortfall(run).or(inconclusive_reason.clone());
-            Case::of_run(&format!("{name}, run {}", run_index + 1), run, problem)
+            let problem = result.failure_reason(run).or(inconclusive_reason.clone());
+            Case::from_run(&format!("{name}, run {}", run_index + 1), run, problem)
         }));
-        if let Some(reason) = &result.skipped {
+        if let Some(reason) = &result.skip_reason {
             cases.push(Case::new(
                 &name,
                 Duration::ZERO,
@@ -214,10 +214,10 @@ mod tests {
     #[test]
     fn report_counts_outcomes_and_escapes_special_characters() {
         let metrics = Metrics::read(&Value::Nil, &history("0 invoke read nil\n0 ok read 1"));
-        let run = RunResult::checked(metrics);
+        let run = RunResult::from_metrics(metrics);
         let cases = [
-            Case::of_run("a", &run, None),
-            Case::of_run(
+            Case::from_run("a", &run, None),
+            Case::from_run(
                 "b",
                 &run,
                 Some("lost <1> & \"2\"\u{1b}[0m\nmore".to_owned()),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value as Json, json};
 
 use crate::report::RunRecord;
-use crate::results::{Metric, StoredRun, exported_status, number_or_dash};
+use crate::results::{Metric, StoredRun, exported_status, format_metric_or_dash};
 use crate::table::Table;
 
 /// Returns a line for each run, with the cause of any failure. `omitted_count` is the number of older runs that are not
@@ -24,7 +24,7 @@ pub fn to_text(runs: &[(&PathBuf, StoredRun)], omitted_count: usize) -> String {
     for (path, run) in runs {
         table.push(cells(path, run));
         if let Some(cause) = run.cause() {
-            table.literal_note(&cause);
+            table.push_unwrapped_note(&cause);
         }
     }
     let mut text = table.to_text();
@@ -42,7 +42,7 @@ fn cells(path: &Path, run: &StoredRun) -> [String; 7] {
         run.display_status(),
         run.operations
             .map_or("–".to_owned(), |count| count.to_string()),
-        number_or_dash(&Metric::Ok, run.metric(&Metric::Ok)),
+        format_metric_or_dash(&Metric::Ok, run.metric(&Metric::Ok)),
         label.unwrap_or("–".to_owned()),
         run.program.clone(),
         record

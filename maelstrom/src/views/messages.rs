@@ -25,12 +25,12 @@ impl Entry<'_> {
 }
 
 /// Returns the delivery status of a message, such as `partitioned`.
-pub fn fate(row: &MessageRow) -> &'static str {
+pub fn delivery_status(row: &MessageRow) -> &'static str {
     row.fate.map_or("unknown", Fate::name)
 }
 
 /// Converts a recorded time from microseconds to seconds.
-pub fn seconds(micros: i64) -> f64 {
+pub fn micros_to_secs(micros: i64) -> f64 {
     micros as f64 / 1e6
 }
 
@@ -38,7 +38,7 @@ fn text_line(table: &MessageTable, row: &MessageRow) -> String {
     let [src, dest] = table.ends(row);
     let delay_or_fate = match row.received_us {
         Some(at) => format!("{:>9.3} ms", (at - row.sent_us) as f64 / 1000.0),
-        None => format!("{:>12}", fate(row)),
+        None => format!("{:>12}", delivery_status(row)),
     };
     let duplicate_note = if row.is_duplicated { " twice" } else { "" };
     let operation = row
@@ -47,7 +47,7 @@ fn text_line(table: &MessageTable, row: &MessageRow) -> String {
     format!(
         "{:>7} {:>11.6} s {delay_or_fate}  {src} → {dest}{duplicate_note}  {}{operation}",
         row.id,
-        seconds(row.sent_us),
+        micros_to_secs(row.sent_us),
         table.body(row)
     )
 }
@@ -62,7 +62,7 @@ fn log_line(line: &LogLine, is_json: bool) -> String {
         format!(
             "{:>7} {:>11.6} s {:>12}  {node}: {text}",
             "",
-            seconds(*at_us),
+            micros_to_secs(*at_us),
             "log"
         )
     }
@@ -80,7 +80,7 @@ fn state_line(state: &NodeState, is_json: bool) -> String {
         format!(
             "{:>7} {:>11.6} s {:>12}  {node} says {state}",
             "",
-            seconds(*at_us),
+            micros_to_secs(*at_us),
             ""
         )
     }
@@ -95,7 +95,7 @@ fn json_line(table: &MessageTable, row: &MessageRow) -> String {
         "type": table.kinds[row.kind],
         "sent_us": row.sent_us,
         "received_us": row.received_us,
-        "fate": fate(row),
+        "fate": delivery_status(row),
         "duplicated": row.is_duplicated,
         "operation": row.operation,
         // A truncated body is not valid JSON, so it is included as a string.

@@ -23,24 +23,24 @@ use crate::table::Table;
 /// command that replays the failed run.
 fn add_assessment_notes(table: &mut Table, result: &SuiteResult) {
     if let Some(reason) = result.assessment().reason() {
-        table.note(reason);
+        table.push_note(reason);
     }
     for caveat in result.caveats() {
-        table.note(&caveat);
+        table.push_note(&caveat);
     }
-    let Some(run) = result.witness().map(|index| &result.runs[index]) else {
+    let Some(run) = result.failing_run_index().map(|index| &result.runs[index]) else {
         return;
     };
-    if let Some(command) = &run.replay {
-        table.literal_note(&format!("replay: {command}"));
+    if let Some(command) = &run.replay_command {
+        table.push_unwrapped_note(&format!("replay: {command}"));
     }
-    if let Some(report) = run.report() {
-        table.literal_note(&format!("report: {}", report.display()));
+    if let Some(report) = run.report_path() {
+        table.push_unwrapped_note(&format!("report: {}", report.display()));
     }
 }
 
 /// Describes a test's cluster size, request rate, latency and faults in one line.
-pub fn conditions(spec: &TestSpec) -> String {
+pub fn describe_conditions(spec: &TestSpec) -> String {
     let TestSpec {
         settings, config, ..
     } = spec;

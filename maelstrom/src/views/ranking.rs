@@ -9,9 +9,11 @@ use eddy_bench::drawing::frontier::{Frontier, Kind, Limit, Point, Span};
 use eddy_bench::text::{counted, shortened};
 use serde_json::{Value as Json, json};
 
-use crate::results::{Assessment, Bench, Metric, Reference, Spread, SuiteResult, bound, number};
+use crate::results::{
+    Assessment, Bench, Metric, Reference, Spread, SuiteResult, format_bound, format_metric_value,
+};
 use crate::suite::Suite;
-use crate::table::{Table, wrapped};
+use crate::table::{Table, wrap_text};
 
 /// The maximum length of a program name, in characters. This limit keeps the table within 100 columns.
 const NAME_CHARS_MAX: usize = 22;
@@ -56,7 +58,7 @@ impl Entry {
     }
 
     fn metric_range(&self, metric: &Metric) -> Option<Span> {
-        let Spread { min, median, max } = Spread::of(&self.result.runs, metric)?;
+        let Spread { min, median, max } = Spread::from_runs(&self.result.runs, metric)?;
         Some(Span {
             low: min,
             median,
@@ -68,7 +70,8 @@ impl Entry {
         let Some(span) = self.metric_range(metric) else {
             return "–".to_owned();
         };
-        let [low, median, high] = [span.low, span.median, span.high].map(|v| number(metric, v));
+        let [low, median, high] =
+            [span.low, span.median, span.high].map(|v| format_metric_value(metric, v));
         if low == high {
             median
         } else {
@@ -198,7 +201,7 @@ impl Ranking {
             table.push(cells);
         }
         for suite in self.suites_with_limits() {
-            let limit = |metric: &Metric| Some(bound(metric, *suite.limits.get(metric)?));
+            let limit = |metric: &Metric| Some(format_bound(metric, *suite.limits.get(metric)?));
             let mut cells = vec![format!("  Fly.io's limit, {}", suite.short_name())];
             cells.extend(
                 Metric::MAIN
@@ -214,7 +217,7 @@ impl Ranking {
             table.to_text()
         );
         for reason in self.failure_reasons() {
-            text += &format!("\n{}", wrapped(&reason, ""));
+            text += &format!("\n{}", wrap_text(&reason, ""));
         }
         text.trim_end().to_owned()
     }
@@ -288,7 +291,8 @@ impl Ranking {
                 "correct": entry.result.is_correct(),
             });
             for metric in &Metric::MAIN {
-                json["metrics"][metric.name()] = json!(Spread::of(&entry.result.runs, metric));
+                json["metrics"][metric.name()] =
+                    json!(Spread::from_runs(&entry.result.runs, metric));
             }
             for suite in &self.suites {
                 json["status"][suite.short_name()] = json!(entry.assessment(suite).name());

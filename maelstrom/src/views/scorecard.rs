@@ -10,19 +10,21 @@ use serde_json::{Value as Json, json};
 use super::add_assessment_notes;
 use super::challenge::unreported_warnings;
 use super::json::runs_to_json;
-use crate::results::{Assessment, Bench, Metric, Reference, SuiteResult, bound, number_or_dash};
+use crate::results::{
+    Assessment, Bench, Metric, Reference, SuiteResult, format_bound, format_metric_or_dash,
+};
 use crate::suite::Suite;
-use crate::table::{Table, wrapped};
+use crate::table::{Table, wrap_text};
 
 const FOOTNOTE: &str = "Each metric is that of the worst run. Ours are those of the hardened solutions, in simulation.";
 
 /// The scorecard, which has one line per challenge.
-pub struct Card {
-    pub(super) lines: Vec<Line>,
+pub struct Scorecard {
+    pub(super) lines: Vec<ScorecardLine>,
 }
 
 /// A challenge on the scorecard.
-pub(super) struct Line {
+pub(super) struct ScorecardLine {
     /// The challenge's built-in test. Its node arguments are those of our solution, not those of the user's program.
     pub suite: Suite,
     /// The user's attempt, or `None` if the user has no program for the challenge.
@@ -53,16 +55,16 @@ impl Comparison {
         let metric = &self.metric;
         [
             metric.name().to_owned(),
-            number_or_dash(metric, self.user_value),
+            format_metric_or_dash(metric, self.user_value),
             self.limit
-                .map(|limit| bound(metric, limit))
+                .map(|limit| format_bound(metric, limit))
                 .unwrap_or_default(),
-            number_or_dash(metric, self.reference_value),
+            format_metric_or_dash(metric, self.reference_value),
         ]
     }
 }
 
-impl Line {
+impl ScorecardLine {
     pub(super) fn title(&self) -> String {
         match &self.suite.challenge {
             Some(challenge) => format!("{challenge} {}", self.suite.bin),
@@ -168,28 +170,28 @@ impl Line {
     }
 }
 
-impl Card {
+impl Scorecard {
     /// Creates the card for these challenges, each with the name of its program if it was attempted. `results` has an
     /// entry for each attempt.
     pub fn new(
         challenges: impl IntoIterator<Item = (Suite, Option<String>)>,
         results: Vec<SuiteResult>,
-    ) -> Card {
+    ) -> Scorecard {
         let mut results = results.into_iter();
-        let build_line = |(suite, program): (Suite, Option<String>)| Line {
+        let build_line = |(suite, program): (Suite, Option<String>)| ScorecardLine {
             suite,
             attempt: program.map(|program| Attempt {
                 program,
                 result: results.next().expect("every attempt has a result"),
             }),
         };
-        Card {
+        Scorecard {
             lines: challenges.into_iter().map(build_line).collect(),
         }
     }
 
     fn bench(&self) -> Bench {
-        let first_result = self.lines.iter().find_map(Line::result);
+        let first_result = self.lines.iter().find_map(ScorecardLine::result);
         first_result.map_or(Bench::Simulated, |result| result.bench)
     }
 
@@ -239,15 +241,15 @@ impl Card {
             if let Some(warning) =
                 unreported_warnings(result).find(|warning| warning.kind.is_violation())
             {
-                table.note(&format!("warning: {warning}"));
+                table.push_note(&format!("warning: {warning}"));
             }
         }
         let mut notes = vec![FOOTNOTE.to_owned()];
         notes.extend(SuiteResult::load_caveat(
-            self.lines.iter().filter_map(Line::result),
+            self.lines.iter().filter_map(ScorecardLine::result),
         ));
         notes.push(self.summary());
-        format!("{}\n{}", table.to_text(), wrapped(&notes.join("\n"), ""))
+        format!("{}\n{}", table.to_text(), wrap_text(&notes.join("\n"), ""))
     }
 
     pub fn to_markdown(&self) -> String {
@@ -260,7 +262,7 @@ impl Card {
             "Glomers",
             "notes",
         ];
-        let mut table = Table::new(header).with_numbers_in(3..6);
+        let mut table = Table::new(header).with_numeric_columns(3..6);
         for line in &self.lines {
             let mark = match line.assessment() {
                 Some(Assessment::Solved) => "✅ ",
@@ -289,7 +291,7 @@ impl Card {
     pub fn to_json(&self) -> Json {
         json!({
             "bench": self.bench().name(),
-            "challenges": self.lines.iter().map(Line::to_json).collect::<Json>(),
+            "challenges": self.lines.iter().map(ScorecardLine::to_json).collect::<Json>(),
         })
     }
 }

@@ -13,7 +13,7 @@ use crate::run::{WHY_REPLAYS_DIFFER, bug_line, verdict_line};
 use crate::seed::Seed;
 use crate::simulation::WarningKind;
 use crate::spec::RunPlan;
-use crate::table::{Table, aligned};
+use crate::table::{Table, align_columns};
 
 /// The maximum number of seeds listed on a line.
 const MAX_LISTED_SEEDS: usize = 8;
@@ -31,7 +31,7 @@ pub struct Report<'a> {
 }
 
 /// Returns a table with the verdict and the anomalies of every run.
-pub fn line_per_seed(results: &[RunResult]) -> String {
+pub fn format_seed_table(results: &[RunResult]) -> String {
     let row = |result: &RunResult| {
         vec![
             result
@@ -42,7 +42,7 @@ pub fn line_per_seed(results: &[RunResult]) -> String {
             Vec::from_iter(result.failure_kinds()).join(", "),
         ]
     };
-    aligned(&Vec::from_iter(results.iter().map(row)))
+    align_columns(&Vec::from_iter(results.iter().map(row)))
 }
 
 impl Report<'_> {
@@ -90,7 +90,7 @@ impl Report<'_> {
             metrics.flat_map(|metrics| metrics.values.keys()).collect();
         metrics
             .into_iter()
-            .filter_map(|metric| Some((metric, Spread::of(&self.result.runs, metric)?)))
+            .filter_map(|metric| Some((metric, Spread::from_runs(&self.result.runs, metric)?)))
             .collect()
     }
 
@@ -141,7 +141,7 @@ impl Report<'_> {
             },
             self.result.wall_time.as_secs_f64(),
         )];
-        let bug = self.result.runs.iter().find_map(RunResult::bug);
+        let bug = self.result.runs.iter().find_map(RunResult::bug_warning);
         footer.extend(
             bug.filter(|_| self.verdict() != Verdict::Invalid)
                 .map(bug_line),
@@ -175,7 +175,7 @@ impl Report<'_> {
                 lines.push(format!("  {}", cut_off(&warning.first, LINE_CHARS_MAX)));
                 lines.extend(
                     runs[0]
-                        .replay
+                        .replay_command
                         .iter()
                         .map(|command| format!("  replay: {command}")),
                 );
@@ -216,7 +216,7 @@ impl Report<'_> {
                         "anomaly": name,
                         "seeds": seed_numbers(&runs),
                         "explanation": explanation(runs[0]),
-                        "replay": runs[0].replay,
+                        "replay": runs[0].replay_command,
                         "directory": runs[0].directory,
                     })
                 });
@@ -281,13 +281,13 @@ fn anomaly_lines(name: &str, runs: &[&RunResult]) -> String {
     }
     lines.extend(
         first
-            .replay
+            .replay_command
             .iter()
             .map(|command| format!("replay: {command}")),
     );
     lines.extend(
         first
-            .report()
+            .report_path()
             .map(|page| format!("page:   {}", page.display())),
     );
     lines.join("\n  ")

@@ -13,11 +13,13 @@ use eddy_bench::text::counted;
 
 use super::add_assessment_notes;
 use crate::check::Verdict;
-use crate::results::{Assessment, Metric, RunResult, SuiteResult, bound, number_or_dash};
-use crate::suite::{GoalUse, Suite};
-use crate::table::{LINE_WIDTH, Table, wrapped};
+use crate::results::{
+    Assessment, Metric, RunResult, SuiteResult, format_bound, format_metric_or_dash,
+};
+use crate::suite::{GoalPolicy, Suite};
+use crate::table::{LINE_WIDTH, Table, wrap_text};
 
-pub use rows::Rows;
+pub use rows::RowPrinter;
 
 /// Returns a table for each program, followed by a legend and the overall outcome.
 pub fn to_text(results: &[SuiteResult]) -> String {
@@ -39,24 +41,24 @@ pub fn to_text(results: &[SuiteResult]) -> String {
                 .to_text(),
         );
     }
-    parts.push(ending(results));
+    parts.push(format_footer(results));
     parts.join("\n")
 }
 
 /// Returns the text after the tables: the legend and the overall outcome.
-pub fn ending(results: &[SuiteResult]) -> String {
+pub fn format_footer(results: &[SuiteResult]) -> String {
     let lines = [
         legend(results),
         SuiteResult::load_caveat(results).unwrap_or_default(),
         summary(results),
     ];
     let lines: Vec<String> = lines.into_iter().filter(|line| !line.is_empty()).collect();
-    wrapped(&lines.join("\n"), "")
+    wrap_text(&lines.join("\n"), "")
 }
 
 /// Returns the index of the suite whose report is linked at the end of the output. This is the first suite that has
 /// limits, or the first suite if none has limits.
-pub fn featured<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
+pub fn featured_suite_index<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
     suites
         .into_iter()
         .position(|suite| !suite.limits.is_empty())
@@ -67,9 +69,9 @@ pub fn featured<'a>(suites: impl IntoIterator<Item = &'a Suite>) -> usize {
 /// single program, also includes the path of the lesson.
 pub fn links(results: &[SuiteResult], json: &Path, are_built_in: bool) -> String {
     let mut lines = vec![format!("JSON:   {}", json.display())];
-    let featured = &results[featured(results.iter().map(|result| &result.suite))];
+    let featured = &results[featured_suite_index(results.iter().map(|result| &result.suite))];
     let report = |result: &SuiteResult| {
-        let path = result.runs.iter().find_map(RunResult::report)?;
+        let path = result.runs.iter().find_map(RunResult::report_path)?;
         Some(format!(
             "Report: {} ({})",
             path.display(),
@@ -112,7 +114,7 @@ fn targeted_metrics(result: &SuiteResult) -> impl Iterator<Item = &Metric> {
     let goals = suite
         .goals
         .keys()
-        .filter(|_| suite.goal_use != GoalUse::Waived);
+        .filter(|_| suite.goal_policy != GoalPolicy::Waived);
     suite.limits.keys().chain(goals)
 }
 
@@ -188,16 +190,16 @@ fn metric_cell(result: &SuiteResult, metric: &Metric) -> String {
             ""
         }
     };
-    let mut text = number_or_dash(metric, value);
+    let mut text = format_metric_or_dash(metric, value);
     if let Some(&limit) = suite.limits.get(metric) {
-        text += &format!(" {}{}", bound(metric, limit), mark(limit));
+        text += &format!(" {}{}", format_bound(metric, limit), mark(limit));
     }
     if let Some(&goal) = suite
         .goals
         .get(metric)
-        .filter(|_| suite.goal_use != GoalUse::Waived)
+        .filter(|_| suite.goal_policy != GoalPolicy::Waived)
     {
-        let mark = if suite.goal_use.is_enforced() {
+        let mark = if suite.goal_policy.is_enforced() {
             mark(goal)
         } else {
             ""
@@ -222,20 +224,20 @@ fn verdict_cell(result: &SuiteResult) -> String {
 
 fn outcome_label(result: &SuiteResult) -> &'static str {
     match result.assessment() {
-        _ if result.skipped.is_some() => "skipped",
+        _ if result.skip_reason.is_some() => "skipped",
         Assessment::Inconclusive(_) => "inconclusive",
-        _ if result.is_met() => "met",
+        _ if result.is_passing() => "met",
         _ => "NOT MET",
     }
 }
 
 fn add_notes(table: &mut Table, result: &SuiteResult) {
     for miss in result.missed_enforced_goals(&result.runs) {
-        table.note(&miss);
+        table.push_note(&miss);
     }
     add_assessment_notes(table, result);
     for warning in result.first_warnings() {
-        table.note(&format!("warning: {warning}"));
+        table.push_note(&format!("warning: {warning}"));
     }
 }
 
@@ -256,16 +258,16 @@ fn legend(results: &[SuiteResult]) -> String {
     if results.iter().any(|result| !result.suite.limits.is_empty()) {
         sentences.push("Fly.io's limit follows ≤ or ≥.".to_owned());
     }
-    let has_goals = |goal_use: GoalUse| {
+    let has_goals = |goal_use: GoalPolicy| {
         results
             .iter()
-            .any(|result| result.suite.goal_use == goal_use && !result.suite.goals.is_empty())
+            .any(|result| result.suite.goal_policy == goal_use && !result.suite.goals.is_empty())
     };
-    if has_goals(GoalUse::Shown) {
+    if has_goals(GoalPolicy::ReportOnly) {
         sentences.push("Our goal, in parentheses, counts only in simulation.".to_owned());
-    } else if has_goals(GoalUse::Enforced) || has_goals(GoalUse::EnforcedInSimulation) {
+    } else if has_goals(GoalPolicy::Enforced) || has_goals(GoalPolicy::EnforcedInSimulation) {
         sentences.push("Our goal is in parentheses.".to_owned());
-    } else if has_goals(GoalUse::Waived) {
+    } else if has_goals(GoalPolicy::Waived) {
         sentences.push("Our own goals do not apply to this program.".to_owned());
     }
     sentences.join(" ")
@@ -275,11 +277,11 @@ fn legend(results: &[SuiteResult]) -> String {
 fn summary(results: &[SuiteResult]) -> String {
     let executed_suites: Vec<&SuiteResult> = results
         .iter()
-        .filter(|result| result.skipped.is_none())
+        .filter(|result| result.skip_reason.is_none())
         .collect();
     let met_count = executed_suites
         .iter()
-        .filter(|result| result.is_met())
+        .filter(|result| result.is_passing())
         .count();
     let mut line = format!("{met_count} of {} met", executed_suites.len());
     if let Some(first) = executed_suites.first().filter(|first| {
@@ -292,7 +294,7 @@ fn summary(results: &[SuiteResult]) -> String {
     let count = |name: &str| {
         executed_suites
             .iter()
-            .filter(|result| !result.is_met() && result.assessment().name() == name)
+            .filter(|result| !result.is_passing() && result.assessment().name() == name)
             .count()
     };
     for (count, label) in [
@@ -318,7 +320,7 @@ mod tests {
     #[test]
     fn suite_row_shows_limits_goals_and_flags() {
         let mut with_shown_goal = SuiteResult::example_3d(&[1.37]);
-        with_shown_goal.suite.goal_use = GoalUse::Shown;
+        with_shown_goal.suite.goal_policy = GoalPolicy::ReportOnly;
         with_shown_goal.suite.args = vec!["--profile".to_owned(), "frugal".to_owned()];
         let results = [
             SuiteResult::example_3d(&[1.04, 53.2]),
@@ -347,7 +349,7 @@ mod tests {
             .push(RunResult::aborted("n1 exited".to_owned()));
         let mut skipped = SuiteResult::example_3d(&[]);
         skipped.bench = Bench::Maelstrom;
-        skipped.skipped = Some("Maelstrom has no kill".to_owned());
+        skipped.skip_reason = Some("Maelstrom has no kill".to_owned());
         assert_eq!(
             summary(&[aborted, skipped]),
             "0 of 1 met in real time, 1 not solved, 1 skipped."

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use eddy_bench::terminal::{Colour, print, print_in};
+use eddy_bench::terminal::{Color, print, print_in};
 use eddy_bench::text::{counted, list};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
@@ -13,15 +13,15 @@ use super::recovery::Recoveries;
 use crate::harness::Strategies;
 use crate::results::{Assessment, Bench, Outcome, RunResult, SuiteResult};
 use crate::seed::Seed;
-use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, quoted, this_program};
+use crate::spec::{Reporting, RunPlan, Seeds, TestConfig, own_program_name, shell_quote};
 use crate::suite::Strategy;
-use crate::table::{Table, aligned, wrapped};
+use crate::table::{Table, align_columns, wrap_text};
 
 /// The factor by which the suggested follow-up search multiplies the number of seeds.
 const LONGER_SEARCH_FACTOR: u64 = 10;
 
 /// The terminal report on a swarm. It holds the swarm's result and the options that started the swarm.
-pub struct SwarmScreen<'a> {
+pub struct SwarmReport<'a> {
     /// The name of the challenge or workload, as the user typed it.
     pub name: &'a str,
     /// The options that the user passed.
@@ -69,16 +69,16 @@ impl Coverage {
     }
 }
 
-impl SwarmScreen<'_> {
+impl SwarmReport<'_> {
     /// Prints the assessment. Unless `is_brief` is set, also prints the coverage and the next steps.
     pub fn print(&self, is_brief: bool) {
         if self.reporting.json {
             return print(&format!("{:#}", self.to_json()));
         }
         let (color, status) = match self.result.assessment() {
-            Assessment::Solved => (Colour::Green, "NO BUG FOUND"),
-            Assessment::NotSolved(_) => (Colour::Red, "NOT SOLVED"),
-            Assessment::Inconclusive(_) => (Colour::Yellow, "INCONCLUSIVE"),
+            Assessment::Solved => (Color::Green, "NO BUG FOUND"),
+            Assessment::NotSolved(_) => (Color::Red, "NOT SOLVED"),
+            Assessment::Inconclusive(_) => (Color::Yellow, "INCONCLUSIVE"),
         };
         let clock = if self.is_simulated() {
             format!(
@@ -109,13 +109,13 @@ impl SwarmScreen<'_> {
                 "seed": run.seed,
                 "anomalies": run.failure_kinds(),
                 "explanation": run.explanation,
-                "replay": run.replay,
+                "replay": run.replay_command,
                 "directory": run.directory,
             })
         });
         json!({
             "assessment": assessment.name(),
-            "reason": self.failing_run().and_then(RunResult::flaw).as_deref().or(assessment.reason()),
+            "reason": self.failing_run().and_then(RunResult::bug_reason).as_deref().or(assessment.reason()),
             "runs": self.result.runs.len(),
             "inconclusive": self.inconclusive_count(),
             "discarded": self.discarded_count(),
@@ -129,7 +129,7 @@ impl SwarmScreen<'_> {
     }
 
     fn failing_run(&self) -> Option<&RunResult> {
-        Some(&self.result.runs[self.result.witness()?])
+        Some(&self.result.runs[self.result.failing_run_index()?])
     }
 
     fn inconclusive_count(&self) -> usize {
@@ -154,11 +154,11 @@ impl SwarmScreen<'_> {
     fn remarks(&self) -> String {
         let mut remarks = Vec::new();
         if let Some(run) = self.failing_run() {
-            remarks.extend(run.flaw().map(|reason| wrapped(&reason, "")));
+            remarks.extend(run.bug_reason().map(|reason| wrap_text(&reason, "")));
             remarks.extend(crash_details(run));
             let seed = Seed(run.seed.unwrap_or_default());
-            if let Ok(plan) = RunPlan::new(&self.strategies.test_of(seed).1, seed) {
-                remarks.push(wrapped(&format!("Seed {seed}: {}.", plan.summary()), ""));
+            if let Ok(plan) = RunPlan::new(&self.strategies.test_for_seed(seed).1, seed) {
+                remarks.push(wrap_text(&format!("Seed {seed}: {}.", plan.summary()), ""));
             }
             if !self.is_simulated() {
                 remarks.push(
@@ -167,12 +167,12 @@ impl SwarmScreen<'_> {
                 );
             }
         } else if let Some(reason) = self.result.assessment().reason() {
-            remarks.push(wrapped(reason, ""));
+            remarks.push(wrap_text(reason, ""));
         }
         if self.failing_run().is_none() {
             let recoveries = Recoveries(&self.result.runs);
             let lines = recoveries.summary().into_iter().chain(recoveries.notes());
-            remarks.extend(lines.map(|line| wrapped(&line, "")));
+            remarks.extend(lines.map(|line| wrap_text(&line, "")));
         }
         remarks.iter().map(|remark| format!("{remark}\n")).collect()
     }
@@ -181,7 +181,7 @@ impl SwarmScreen<'_> {
         let mut coverage: BTreeMap<Strategy, Coverage> = BTreeMap::new();
         for run in &self.result.runs {
             let seed = Seed(run.seed.unwrap_or_default());
-            let (strategy, spec) = self.strategies.test_of(seed);
+            let (strategy, spec) = self.strategies.test_for_seed(seed);
             if let Ok(plan) = RunPlan::new(&spec, seed) {
                 coverage
                     .entry(strategy)
@@ -237,7 +237,7 @@ impl SwarmScreen<'_> {
             let runs = counted(self.discarded_count(), "run");
             notes += &format!(" Eddy discarded {runs} during which the machine stalled.");
         }
-        format!("{}{}\n", table.to_text(), wrapped(&notes, ""))
+        format!("{}{}\n", table.to_text(), wrap_text(&notes, ""))
     }
 
     fn links(&self) -> String {
@@ -248,15 +248,15 @@ impl SwarmScreen<'_> {
                 seeds,
                 ..self.config.clone()
             };
-            let (eddy, name) = (this_program(), quoted(self.name));
+            let (eddy, name) = (own_program_name(), shell_quote(self.name));
             format!("{eddy} test {name} {flags} {}", config.to_shell())
         };
         let mut links = Vec::new();
         let last_seed = self.result.runs.iter().filter_map(|run| run.seed).max();
         if let Some(run) = self.failing_run() {
-            links.extend(run.replay.clone().map(|replay| ("replay:", replay)));
+            links.extend(run.replay_command.clone().map(|replay| ("replay:", replay)));
             links.extend(
-                run.report()
+                run.report_path()
                     .map(|path| ("report:", path.display().to_string())),
             );
             if self.is_simulated()
@@ -284,6 +284,6 @@ impl SwarmScreen<'_> {
         let rows = links
             .into_iter()
             .map(|(name, value)| vec![name.to_owned(), value]);
-        aligned(&Vec::from_iter(rows))
+        align_columns(&Vec::from_iter(rows))
     }
 }

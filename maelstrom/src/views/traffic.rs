@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use crate::report::RunRecord;
 use crate::results::{Load, Metric};
 use crate::suite::Suite;
-use crate::table::{Table, aligned, wrapped};
+use crate::table::{Table, align_columns, wrap_text};
 
 /// The maximum number of message types that get their own line.
 const TYPES_MAX: usize = 12;
@@ -38,17 +38,17 @@ impl Report<'_> {
 
     pub fn to_text(&self) -> String {
         let traffic = self.traffic;
-        let mut parts = vec![wrapped(&self.record.description, "")];
+        let mut parts = vec![wrap_text(&self.record.description, "")];
         if traffic.messages == 0 {
             parts.push("The servers sent each other no messages.".to_owned());
         } else {
             parts.extend([
                 message_type_table(traffic).to_text(),
-                aligned(&summary_rows(traffic)),
+                align_columns(&summary_rows(traffic)),
             ]);
         }
         parts.extend(self.slowest_path().map(format_slowest_path));
-        parts.extend(caveats(traffic).iter().map(|caveat| wrapped(caveat, "")));
+        parts.extend(caveats(traffic).iter().map(|caveat| wrap_text(caveat, "")));
         parts.push(self.conclusion());
         let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
         parts.join("\n\n")
@@ -89,12 +89,12 @@ impl Report<'_> {
 
     fn conclusion(&self) -> String {
         if let Some(problem) = &self.problem {
-            return wrapped(problem, "");
+            return wrap_text(problem, "");
         }
-        let invalid_note = self.is_invalid.then(|| wrapped(INVALID_NOTE, ""));
+        let invalid_note = self.is_invalid.then(|| wrap_text(INVALID_NOTE, ""));
         let missed_challenges = self.challenges_missed_due_to_waiting().join(" and ");
         let waiting_note = match self.overload {
-            Some(load) => Some(wrapped(
+            Some(load) => Some(wrap_text(
                 &format!(
                     "The machine was overloaded ({load}), which adds to these times. Measure on an idle machine or in \
                      simulation before you tune for latency."
@@ -109,7 +109,7 @@ impl Report<'_> {
         let advice = self.advice().map(|advice| {
             format!(
                 "{}\nNext step: \"{}\" in challenges/{}/README.md",
-                wrapped(&format!("{} {}", advice.finding, advice.remedy), ""),
+                wrap_text(&format!("{} {}", advice.finding, advice.remedy), ""),
                 advice.step,
                 self.record.workload
             )
@@ -148,7 +148,7 @@ fn format_percent(part: usize, total: usize) -> String {
 
 fn message_type_table(traffic: &Traffic) -> Table {
     let header = ["type", "messages", "share", "msgs/op", "bytes", "share"];
-    let mut table = Table::new(header).with_numbers_in(1..header.len());
+    let mut table = Table::new(header).with_numeric_columns(1..header.len());
     let mut add_row = |name: &str, messages: usize, bytes: usize| {
         table.push([
             shortened(name, TYPE_CHARS_MAX),
@@ -241,7 +241,7 @@ fn format_slowest_path(path: &ValuePath) -> String {
         path.value,
         network_ms + waiting_ms
     );
-    let mut table = Table::new(["  hop", "waiting ms", "network ms"]).with_numbers_in(1..3);
+    let mut table = Table::new(["  hop", "waiting ms", "network ms"]).with_numeric_columns(1..3);
     for hop in &path.hops {
         table.push([
             format!("  {} → {}", hop.from, hop.to),

@@ -65,7 +65,7 @@ impl Metric {
 
     /// Returns whether a value meets a target.
     pub fn is_within(&self, value: f64, target: f64) -> bool {
-        if self.is_least() {
+        if self.has_lower_bound_target() {
             value >= target
         } else {
             value <= target
@@ -73,7 +73,7 @@ impl Metric {
     }
 
     /// Returns whether a target for this metric is a lower bound rather than an upper bound.
-    pub fn is_least(&self) -> bool {
+    pub fn has_lower_bound_target(&self) -> bool {
         *self == Metric::Ok
     }
 }

@@ -44,7 +44,7 @@ impl Clock {
 
     /// Returns the base time at which this clock reads `reading`. If the clock is stopped before that reading, the
     /// result is far in the future.
-    pub(crate) fn time_of(&self, reading: Duration) -> Duration {
+    pub(crate) fn base_time_at(&self, reading: Duration) -> Duration {
         match reading.checked_sub(self.reading_at_change) {
             Some(remaining) if self.speed == 1.0 => self.base_time_at_change + remaining,
             Some(remaining) => {
@@ -80,15 +80,15 @@ mod tests {
         let secs = Duration::from_secs;
         let mut clock = Clock::default();
         clock.set_speed(secs(6), 0.1);
-        let wake_time = clock.time_of(secs(7));
+        let wake_time = clock.base_time_at(secs(7));
         assert!(wake_time >= secs(16) && clock.reading_at(wake_time) >= secs(7));
         clock.set_speed(secs(16), 0.0);
         assert_eq!(clock.reading_at(secs(3600)), secs(7));
         assert!(
-            clock.time_of(secs(8)) > secs(1_000_000),
+            clock.base_time_at(secs(8)) > secs(1_000_000),
             "the clock is stopped"
         );
         clock.set_speed(secs(3600), 1.0);
-        assert_eq!(clock.time_of(secs(8)), secs(3601));
+        assert_eq!(clock.base_time_at(secs(8)), secs(3601));
     }
 }

@@ -143,13 +143,13 @@ impl Quota {
         Quota { entries, bytes }
     }
 
-    pub(crate) fn is_used_up(self) -> bool {
+    pub(crate) fn is_exhausted(self) -> bool {
         self.entries == 0 || self.bytes == 0
     }
 
     /// Charges one entry of size `bytes` to the quota. Returns `false` if the quota was already exhausted.
-    pub fn admit(&mut self, bytes: usize) -> bool {
-        if self.is_used_up() {
+    pub fn try_charge(&mut self, bytes: usize) -> bool {
+        if self.is_exhausted() {
             return false;
         }
         self.entries -= 1;
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn quota_is_exhausted_by_either_limit() {
-        let count_accepted = |mut quota: Quota| (0..9).take_while(|_| quota.admit(10)).count();
+        let count_accepted = |mut quota: Quota| (0..9).take_while(|_| quota.try_charge(10)).count();
         assert_eq!(count_accepted(Quota::new(2, 1000)), 2);
         assert_eq!(count_accepted(Quota::new(1000, 25)), 3);
     }

@@ -7,7 +7,7 @@ use std::sync::Once;
 
 thread_local! {
     static IS_QUIET: Cell<bool> = const { Cell::new(false) };
-    /// The message and location of the first panic on this thread during the current call to [`first_during`].
+    /// The message and location of the first panic on this thread during the current call to [`capture_first_panic`].
     static FIRST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
@@ -30,7 +30,7 @@ fn install_hook() {
 }
 
 /// Calls a function that is expected to panic. Returns the panic payload as an error, without printing the message.
-pub(crate) fn quietly(function: impl FnOnce()) -> Result<(), Box<dyn Any + Send>> {
+pub(crate) fn catch_panic_quietly(function: impl FnOnce()) -> Result<(), Box<dyn Any + Send>> {
     install_hook();
     let was_quiet = IS_QUIET.replace(true);
     let result = panic::catch_unwind(AssertUnwindSafe(function));
@@ -40,7 +40,7 @@ pub(crate) fn quietly(function: impl FnOnce()) -> Result<(), Box<dyn Any + Send>
 
 /// Calls a function. Returns its result, and the first panic that was raised and caught inside it, if any. The panic is
 /// formatted like `panicked at src/a.rs:1:2: message`.
-pub(crate) fn first_during<T>(function: impl FnOnce() -> T) -> (T, Option<String>) {
+pub(crate) fn capture_first_panic<T>(function: impl FnOnce() -> T) -> (T, Option<String>) {
     install_hook();
     FIRST_PANIC.take();
     (function(), FIRST_PANIC.take())

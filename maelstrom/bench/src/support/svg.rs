@@ -98,12 +98,12 @@ impl Svg {
             .with("class", class)
             .with("x", px(position.0))
             .with("y", px(position.1))
-            .holding_text(text);
+            .close_with_text(text);
     }
 
     /// Adds a tooltip to the surrounding element.
-    pub fn hover(&mut self, text: &str) {
-        self.element("title").holding_text(text);
+    pub fn add_tooltip(&mut self, text: &str) {
+        self.element("title").close_with_text(text);
     }
 
     /// Returns the finished document.
@@ -139,7 +139,7 @@ impl Element<'_> {
     }
 
     /// Closes the element with text as its content.
-    pub fn holding_text(self, text: &str) {
+    pub fn close_with_text(self, text: &str) {
         let name = self.name;
         self.svg.out.push('>');
         self.svg.write_text(text);
@@ -147,7 +147,7 @@ impl Element<'_> {
     }
 
     /// Closes the element with the child elements that `draw` adds.
-    pub fn holding(self, draw: impl FnOnce(&mut Svg)) {
+    pub fn close_with_children(self, draw: impl FnOnce(&mut Svg)) {
         let name = self.name;
         self.svg.out.push('>');
         draw(self.svg);

@@ -14,7 +14,7 @@ static FIRST_WRITE_ERROR: OnceLock<io::Error> = OnceLock::new();
 
 /// The color of a line, as its ANSI code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Colour {
+pub enum Color {
     /// For a failure.
     Red = 31,
     /// For a success.
@@ -58,21 +58,21 @@ pub fn print_lines(lines: impl IntoIterator<Item = impl AsRef<str>>) {
     let write_result = lines
         .into_iter()
         .try_for_each(|line| writeln!(out, "{}", escaped(line.as_ref())));
-    note_write(write_result.and_then(|()| out.flush()));
+    record_write_result(write_result.and_then(|()| out.flush()));
 }
 
 /// Prints a line, in bold and in color if standard output is a terminal and `NO_COLOR` is not set.
-pub fn print_in(color: Colour, text: &str) {
+pub fn print_in(color: Color, text: &str) {
     if !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some() {
         return print(text);
     }
     let (code, text) = (color as u8, escaped(text));
-    note_write(writeln!(io::stdout(), "\u{1b}[1;{code}m{text}\u{1b}[0m"));
+    record_write_result(writeln!(io::stdout(), "\u{1b}[1;{code}m{text}\u{1b}[0m"));
 }
 
 /// Records the result of a write to standard output. Call this function if a library writes to standard output
 /// directly.
-pub fn note_write(write_result: io::Result<()>) {
+pub fn record_write_result(write_result: io::Result<()>) {
     // A broken pipe is not a failure: readers such as `head` close the pipe early.
     if let Err(error) = write_result
         && error.kind() != ErrorKind::BrokenPipe

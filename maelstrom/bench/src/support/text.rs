@@ -30,7 +30,7 @@ pub fn shortened(text: &str, max_chars: usize) -> String {
 /// Returns whether a log line merely echoes a message that a node sent or received. Maelstrom's libraries log every
 /// message, and those lines would crowd the node's own output out of a log excerpt. Returns `false` for an error line
 /// that quotes a message.
-pub(crate) fn repeats_message(line: &str) -> bool {
+pub(crate) fn is_message_echo(line: &str) -> bool {
     const VERBS: [&str; 7] = [
         "received",
         "receiving",

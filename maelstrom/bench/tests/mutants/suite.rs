@@ -13,7 +13,7 @@ use eddy_bench::check::set_full::SetAnalysis;
 use eddy_bench::check::txn::TxnAnalysis;
 use eddy_bench::check::{Analysis, Verdict};
 use eddy_bench::seed::Seed;
-use eddy_bench::simulation::{EVENTS_MAX, Run, shrink_beside, story};
+use eddy_bench::simulation::{EVENTS_MAX, Run, shrink_with_reference, story};
 use eddy_bench::workload::{EchoAnalysis, UniqueIdsAnalysis, Workload};
 
 use crate::fault_profile::FaultProfile;
@@ -104,7 +104,7 @@ impl MutantSuite {
         let seed_count = self.seeds_needed()[index].as_ref().ok()?;
         let seed = Seed(seed_count.checked_sub(1)?);
         let runner_for = |scenario: Scenario| move || scenario(mutant.profile, seed);
-        let [smallest_run, correct_run] = shrink_beside(
+        let [smallest_run, correct_run] = shrink_with_reference(
             SHRINK_BUDGET,
             runner_for(mutant.run),
             runner_for(self.run_correct_version),

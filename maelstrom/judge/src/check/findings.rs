@@ -5,6 +5,8 @@ use super::{Contradiction, Finding};
 use crate::edn::Value;
 use crate::history::History;
 
+pub use super::references::cite_without_process;
+#[expect(deprecated, reason = "a released name")]
 pub use super::references::place;
 
 /// The maximum number of examples in the text of a finding.
@@ -69,7 +71,10 @@ impl Findings {
                 .and_then(Value::as_str)
                 .unwrap_or_default();
             let message = message.strip_prefix("indeterminate: ").unwrap_or(message);
-            Example::new(format!("{message} ({}, {})", op.f, place(op)), [op.index])
+            Example::new(
+                format!("{message} ({}, {})", op.f, cite_without_process(op)),
+                [op.index],
+            )
         });
         self.add(
             "malformed-reply",

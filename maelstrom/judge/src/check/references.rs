@@ -1,6 +1,6 @@
 //! Formats references to operations, processes and times, and finds such references in text.
 //!
-//! Checkers write plain sentences with [`cite`] and [`place`]. To turn the references into links, a
+//! Checkers write plain sentences with [`cite`] and [`cite_without_process`]. To turn the references into links, a
 //! report splits each sentence with [`parts`]. No other code parses these sentences.
 
 use crate::history::Operation;
@@ -17,12 +17,18 @@ pub fn cite(operation: &Operation) -> String {
 
 /// Formats a reference to an operation like [`cite`], but without the process:
 /// `operation 17 at 3.214 s`.
-pub fn place(operation: &Operation) -> String {
+pub fn cite_without_process(operation: &Operation) -> String {
     format!(
         "operation {} at {:.3} s",
         operation.index,
         operation.time.as_secs_f64()
     )
+}
+
+/// Deprecated name of [`cite_without_process`].
+#[deprecated(since = "0.2.0", note = "renamed to `cite_without_process`")]
+pub fn place(operation: &Operation) -> String {
+    cite_without_process(operation)
 }
 
 /// A token of a sentence. Concatenating the text of all parts reproduces the sentence.
@@ -156,7 +162,7 @@ mod tests {
             expected.iter().all(|part| actual.contains(part)),
             "{actual:?}"
         );
-        assert_eq!(operations(&place(operation)), ["0"]);
+        assert_eq!(operations(&cite_without_process(operation)), ["0"]);
     }
 
     #[test]

@@ -36,7 +36,7 @@ impl std::error::Error for ParseError {}
 pub fn parse(text: &str) -> Result<Value, ParseError> {
     let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
     let value = reader.read_value(&mut cells)?;
-    match reader.next_token()? {
+    match reader.skip_to_token()? {
         None => Ok(cells.value(value)),
         Some(_) => {
             let found = reader.rest().chars().next().unwrap_or_default();
@@ -49,7 +49,7 @@ pub fn parse(text: &str) -> Result<Value, ParseError> {
 pub fn parse_all(text: &str) -> Result<Vec<Value>, ParseError> {
     let (mut reader, mut cells) = (Reader::new_strict(text, Notation::Edn), Cells::default());
     let mut values = Vec::new();
-    while reader.next_token()?.is_some() {
+    while reader.skip_to_token()?.is_some() {
         let value = reader.read_value(&mut cells)?;
         values.push(cells.value(value));
     }
@@ -165,7 +165,7 @@ impl<'t> Reader<'t> {
     /// Skips whitespace, commas, comments and discarded values (`#_ …`), and returns the next byte without consuming
     /// it. There is a fast path for the common case of at most one comma and one space.
     #[inline(always)]
-    pub fn next_token(&mut self) -> Result<Option<u8>, ParseError> {
+    pub fn skip_to_token(&mut self) -> Result<Option<u8>, ParseError> {
         for _ in 0..3 {
             match self.peek() {
                 Some(b',' | b' ') => self.position.byte_offset += 1,
@@ -173,10 +173,10 @@ impl<'t> Reader<'t> {
                 _ => break,
             }
         }
-        self.next_token_slow()
+        self.skip_to_token_slow()
     }
 
-    fn next_token_slow(&mut self) -> Result<Option<u8>, ParseError> {
+    fn skip_to_token_slow(&mut self) -> Result<Option<u8>, ParseError> {
         while let Some(byte) = self.peek() {
             let rest = self.rest();
             match byte {
@@ -216,7 +216,7 @@ impl<'t> Reader<'t> {
     /// Reads a value.
     #[inline(always)]
     pub fn read_value(&mut self, cells: &mut Cells) -> Result<Cell, ParseError> {
-        let Some(byte) = self.next_token()? else {
+        let Some(byte) = self.skip_to_token()? else {
             return Err(self.error("expected a value, found the end"));
         };
         let Some((cell, length)) =
@@ -264,7 +264,7 @@ impl<'t> Reader<'t> {
         self.position.byte_offset += 1;
         let start = self.elements.len();
         loop {
-            match self.next_token()? {
+            match self.skip_to_token()? {
                 None => {
                     let close = char::from(close);
                     return Err(self.error(format!("expected '{close}', found the end")));
@@ -286,12 +286,12 @@ impl<'t> Reader<'t> {
     /// Consumes the separator between a key and its value, which is a colon in JSON. EDN has no separator.
     pub fn read_key_separator(&mut self) -> Result<(), ParseError> {
         if self.notation == Notation::Json {
-            if self.next_token()? != Some(b':') {
+            if self.skip_to_token()? != Some(b':') {
                 return Err(self.error("this is not JSON: expected `:`"));
             }
             self.position.byte_offset += 1;
         }
-        match self.next_token()? {
+        match self.skip_to_token()? {
             Some(b'}') => Err(self.error("a map needs a value for every key")),
             _ => Ok(()),
         }

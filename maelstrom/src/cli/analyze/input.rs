@@ -84,7 +84,7 @@ impl Input {
             settings.options.set(name.as_str(), value);
         }
         Ok(Input {
-            is_truncated: source.is_some_and(RunDirectory::is_cut_off),
+            is_truncated: source.is_some_and(RunDirectory::is_history_truncated),
             operation_count: source.and_then(RunDirectory::operation_count),
             warning: run.as_ref().and_then(unfinished_run_warning),
             run,

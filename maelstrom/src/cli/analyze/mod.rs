@@ -11,7 +11,7 @@ use clap::Args;
 
 use self::input::Input;
 use super::console::stale_link_warning;
-use super::usage;
+use super::usage_error;
 use crate::Workbench;
 use crate::check::{self, Availability};
 use crate::history;
@@ -68,7 +68,7 @@ pub(super) struct AnalyzeOptions {
 }
 
 pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8> {
-    let input = Input::find(options, workbench).map_err(usage)?;
+    let input = Input::find(options, workbench).map_err(usage_error)?;
     let history = match &input.run {
         Some(run) => run.history()?,
         None => history::read_file(&input.path)?,
@@ -103,11 +103,12 @@ pub(super) fn run(options: &AnalyzeOptions, workbench: &Workbench) -> Result<u8>
         .transpose()?;
     // If the input is a run directory with a message log, use those messages to explain the anomalies.
     let source_dir = directory.unwrap_or(Path::new(""));
-    let (messages, mut problems) = report::explain(source_dir, &history, None, Some(&mut results));
+    let (messages, mut problems) =
+        report::explain_first_anomaly(source_dir, &history, None, Some(&mut results));
     if let Some(report_dir) = &report_dir {
         problems.extend(copy_run_logs(input.run.as_ref(), report_dir));
         let (messages, results) = (messages.as_ref(), Some(&mut results));
-        problems.extend(report::draw(
+        problems.extend(report::write_pages(
             report_dir.path(),
             &summary,
             messages,

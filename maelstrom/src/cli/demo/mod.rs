@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use super::console::print;
 use crate::Workbench;
 use crate::check::Verdict;
-use crate::run::{Finished, perform};
+use crate::run::{FinishedRun, perform};
 use crate::seed::Seed;
 use crate::spec::{Output, TestSpec, Verbosity};
 use eddy_bench::stderr::eprint_line;
@@ -26,19 +26,19 @@ const SEED: Seed = Seed(7);
 const INTRODUCTION: &str = "\
 Five nodes in a line, n0 - n1 - n2 - n3 - n4. Clients send numbers to any of them, and each number must
 become readable on all of them. The first node program has a common mistake: it passes on what a client
-sent, but not what a neighbour sent.
+sent, but not what a neighbor sent.
 
     if is_from_client {
-        for neighbour in neighbours { cx.send(neighbour, …) }
+        for neighbor in neighbors { cx.send(neighbor, …) }
     }
 ";
 
 const FIX_EXPLANATION: &str = "
 The explanation says which values are missing, and where: each value travels only one hop. The
-second program passes on every value that is new to it, from clients and neighbours.
+second program passes on every value that is new to it, from clients and neighbors.
 
     if is_new {
-        for neighbour in neighbours { cx.send(neighbour, …) }
+        for neighbor in neighbors { cx.send(neighbor, …) }
     }
 ";
 
@@ -80,7 +80,7 @@ pub(super) fn run(workbench: &Workbench) -> Result<u8> {
 }
 
 /// Tests one of the demo nodes and prints the results.
-fn test_node(name: &str, workbench: &Workbench) -> Result<Finished> {
+fn test_node(name: &str, workbench: &Workbench) -> Result<FinishedRun> {
     let spec = demo_spec(name, workbench)?;
     eprint_line(format_args!("Running {name}; this takes about 15 s …"));
     let finished = perform(&spec, SEED, Verbosity::Progress)?;

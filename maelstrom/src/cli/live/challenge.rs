@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value as Json, json};
 
 use crate::Workbench;
-use crate::live::{PageData, show};
+use crate::live::{PageData, serve_cluster_page};
 use crate::spec::TestConfig;
 
 const PROGRAM: &str = "glomers-book";
@@ -64,7 +64,7 @@ pub(super) fn run(options: &TestConfig, port: u16, workbench: &Workbench) -> Res
         steps: challenge["steps"].clone(),
     };
     let mut book = BookProcess::start(&program)?;
-    show(&page_data, port, |request| {
+    serve_cluster_page(&page_data, port, |request| {
         let response = book.send_request(request);
         response.unwrap_or_else(|problem| json!({ "error": format!("{problem:#}") }).to_string())
     })?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::live::{RunParameters, RunRequest, play_with};
+use crate::live::{RunParameters, RunRequest, serve_simulation};
 use crate::run::perform;
 use crate::seed::Seed;
 use crate::simulation::Reduction;
@@ -31,7 +31,7 @@ pub(super) fn run(spec: &TestSpec, reporting: &Reporting, port: u16) -> Result<u
             .filter(|limit| *limit != ENDLESS_TIME_LIMIT.as_secs()),
     };
     let seed_of = |parameters: &RunParameters| parameters.seed.map_or(seed, Seed);
-    let (last_parameters, _) = play_with(
+    let (last_parameters, _) = serve_simulation(
         &spec.workload,
         &spec.settings,
         port,

@@ -8,15 +8,15 @@ use jiff::ZonedDateTime;
 
 use super::{SHRINK_NEEDS_SIMULATION, TestCommand};
 use crate::Workbench;
-use crate::exit::{exit_code, usage};
-use crate::harness::{Challenge, Harness, Request};
+use crate::exit::{exit_code, usage_error};
+use crate::harness::{Challenge, Harness, RunPreferences};
 use crate::results::Bench;
 use crate::run::console::print;
 use crate::run::shrink;
 use crate::seed::Seed;
 use crate::spec::{Reporting, TestArgs, TestConfig};
 use crate::suite::Suite;
-use crate::views::challenge::Screen;
+use crate::views::challenge::ChallengeReport;
 use crate::views::{junit, seeds};
 
 /// If the first positional argument names a challenge, removes the argument and returns the challenge.
@@ -54,12 +54,12 @@ pub(super) fn take_challenge_argument(
         }
         Err(_) => return Ok(None),
     };
-    if suites.iter().any(|suite| suite.is_called(name)) {
-        suites.retain(|suite| suite.is_called(name));
+    if suites.iter().any(|suite| suite.has_name(name)) {
+        suites.retain(|suite| suite.has_name(name));
     }
     if let Some(second_name) = words
         .get(1)
-        .filter(|word| Suite::official().iter().any(|suite| suite.is_called(word)))
+        .filter(|word| Suite::official().iter().any(|suite| suite.has_name(word)))
     {
         bail!(
             "{name} and {second_name} are two challenges: name one, or a group such as 3. Arguments for the node follow \
@@ -68,7 +68,7 @@ pub(super) fn take_challenge_argument(
     }
     Ok(Some(Challenge {
         name: words.remove(0),
-        suites: Suite::for_any_program(suites),
+        suites: Suite::filter_for_other_program(suites),
     }))
 }
 
@@ -80,18 +80,18 @@ pub(super) fn run(
     reporting: &Reporting,
     workbench: &Workbench,
 ) -> Result<u8> {
-    let tasks = challenge.tasks(config, workbench).map_err(usage)?;
-    let request = Request {
+    let tasks = challenge.tasks(config, workbench).map_err(usage_error)?;
+    let request = RunPreferences {
         benches: Vec::from_iter(bench),
         is_quiet: reporting.quiet,
-        ..Request::default()
+        ..RunPreferences::default()
     };
     let harness = Harness::choose(&tasks, request, workbench)?;
     if let Some(problem) = harness.ineffective_options().first() {
-        return Err(usage(format_args!("{problem}: leave it out")));
+        return Err(usage_error(format_args!("{problem}: leave it out")));
     }
     if reporting.shrink && harness.jobs[0].bench != Bench::Simulated {
-        return Err(usage(SHRINK_NEEDS_SIMULATION));
+        return Err(usage_error(SHRINK_NEEDS_SIMULATION));
     }
     let first_job = &harness.jobs[0];
     if !reporting.quiet {
@@ -111,14 +111,14 @@ pub(super) fn run(
     // If there are several challenges, show details for the first unsolved challenge.
     let detail_index = results
         .iter()
-        .position(|result| !result.is_met())
+        .position(|result| !result.is_passing())
         .unwrap_or(results.len() - 1);
     if reporting.verbose {
         results
             .iter()
-            .for_each(|result| print(&seeds::line_per_seed(&result.runs)));
+            .for_each(|result| print(&seeds::format_seed_table(&result.runs)));
     }
-    let screen = Screen {
+    let screen = ChallengeReport {
         challenge,
         config,
         reporting,
@@ -128,7 +128,7 @@ pub(super) fn run(
     let failed_run = results[detail_index]
         .runs
         .iter()
-        .find(|run| run.flaw().is_some());
+        .find(|run| run.bug_reason().is_some());
     let seed_to_shrink = failed_run
         .and_then(|run| run.seed)
         .filter(|_| reporting.shrink);
@@ -137,11 +137,15 @@ pub(super) fn run(
     let cases = junit::cases(&results);
     junit::write(reporting.junit.as_deref(), "test", &start_time, &cases)?;
     if let Some(seed) = seed_to_shrink.map(Seed) {
-        if !shrink::shrink_simulated(&harness.jobs[detail_index].test_of(seed), seed, reporting)? {
+        if !shrink::shrink_simulated(
+            &harness.jobs[detail_index].test_for_seed(seed),
+            seed,
+            reporting,
+        )? {
             print("");
             screen.print(Some(detail_index));
         }
-    } else if reporting.shrink && !results[detail_index].is_met() {
+    } else if reporting.shrink && !results[detail_index].is_passing() {
         print("\nNOT SHRUNK: only an invalid or aborted run can be shrunk.");
     }
     Ok(exit_code(&results))

@@ -9,7 +9,7 @@ use std::ffi::OsString;
 use anyhow::Result;
 use clap::Args;
 
-use super::usage;
+use super::usage_error;
 use crate::Workbench;
 use crate::results::Bench;
 use crate::simulation::shrink_budget;
@@ -98,18 +98,19 @@ pub(super) fn with_short_help(command: clap::Command) -> clap::Command {
 }
 
 pub(super) fn run(mut command: TestCommand, workbench: &Workbench) -> Result<u8> {
-    let challenge = challenge::take_challenge_argument(&mut command, workbench).map_err(usage)?;
+    let challenge =
+        challenge::take_challenge_argument(&mut command, workbench).map_err(usage_error)?;
     let (config, reporting) = command.args.into_parts();
     if config.adversary().is_some()
         && config.timed_faults().is_empty()
         && config.nemesis_interval.is_some()
     {
-        return Err(usage(
+        return Err(usage_error(
             "--nemesis-interval has no effect on the adversary, which chooses its own times: leave it out",
         ));
     }
     if reporting.shrink {
-        shrink_budget().map_err(usage)?;
+        shrink_budget().map_err(usage_error)?;
     }
     let bench = command.bench;
     let run_once = || match &challenge {

@@ -7,8 +7,8 @@ use jiff::ZonedDateTime;
 
 use super::SHRINK_NEEDS_SIMULATION;
 use crate::Workbench;
-use crate::exit::{maelstrom_exit_code, usage};
-use crate::harness::{Harness, Purpose, Request, Task};
+use crate::exit::{maelstrom_exit_code, usage_error};
+use crate::harness::{Harness, Purpose, RunPreferences, Task};
 use crate::results::{Bench, RunResult};
 use crate::run::console::print;
 use crate::run::shrink;
@@ -16,7 +16,7 @@ use crate::seed::Seed;
 use crate::spec::{Output, Reporting, TestConfig};
 use crate::suite::Suite;
 use crate::views::junit;
-use crate::views::seeds::{Report, line_per_seed};
+use crate::views::seeds::{Report, format_seed_table};
 
 pub(super) fn run(
     mut config: TestConfig,
@@ -27,13 +27,13 @@ pub(super) fn run(
     config.simulate |= (config.seeds.is_some() && !config.swarm) || bench == Some(Bench::Simulated);
     match bench {
         Some(Bench::Eddy) if config.is_simulated() => {
-            return Err(usage(
+            return Err(usage_error(
                 "--bench eddy runs in real time, but another option asks for simulation. For several runs in real time, \
                  use --test-count",
             ));
         }
         Some(Bench::Maelstrom) => {
-            return Err(usage(
+            return Err(usage_error(
                 "--bench maelstrom needs a challenge, as in `eddy test 3c`",
             ));
         }
@@ -45,12 +45,12 @@ pub(super) fn run(
         SupervisedHost::check_available()?;
     }
     let has_seeds = config.seeds.is_some();
-    let request = Request {
+    let request = RunPreferences {
         benches: Vec::from_iter(
             bench.or((!config.is_simulated() && !config.swarm).then_some(Bench::Eddy)),
         ),
         is_quiet: reporting.quiet || !has_seeds,
-        ..Request::default()
+        ..RunPreferences::default()
     };
     let task = Task {
         suite: Suite::of_workload(config.workload()),
@@ -71,7 +71,7 @@ pub(super) fn run(
         eprint_line(format_args!("warning: {problem}"));
     }
     if reporting.shrink && has_seeds && harness.jobs[0].bench != Bench::Simulated {
-        return Err(usage(SHRINK_NEEDS_SIMULATION));
+        return Err(usage_error(SHRINK_NEEDS_SIMULATION));
     }
     // Handle signals from the first run until the last report is written.
     let _interrupts = Interrupts::watch()?;
@@ -95,7 +95,7 @@ pub(super) fn run(
     }
     if let Some(last_run) = runs
         .last()
-        .filter(|run| run.has_failed() && run.flaw().is_none())
+        .filter(|run| run.has_failed() && run.bug_reason().is_none())
     {
         let problem = last_run.explanation.as_deref().unwrap_or_default();
         bail!("seed {}: {problem}", last_run.seed.unwrap_or_default());
@@ -106,7 +106,11 @@ pub(super) fn run(
     };
     match reporting.output() {
         Output::Json => print(&format!("{:#}", report.to_json())),
-        Output::Verbose => print(&format!("{}\n{}", line_per_seed(runs), report.to_text())),
+        Output::Verbose => print(&format!(
+            "{}\n{}",
+            format_seed_table(runs),
+            report.to_text()
+        )),
         Output::Summary => print(&report.to_text()),
     }
     for run in runs

@@ -24,7 +24,7 @@ impl Estimate {
         let expected_s = |job: &Job| (job.spec.settings.time_limit + OVERHEAD).as_secs_f64();
         let total_s: f64 = jobs
             .iter()
-            .filter(|job| job.skipped.is_none())
+            .filter(|job| job.skip_reason.is_none())
             .map(|job| expected_s(job) * job.seeds.count() as f64)
             .sum();
         let run_s = jobs.first().map_or(0.0, |job| expected_s(job));

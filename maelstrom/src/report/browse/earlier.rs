@@ -11,7 +11,7 @@ use eddy_bench::trace::fault_intervals;
 
 use crate::report::links::Links;
 use crate::report::{MESSAGES_FILE, RunDirectory, contradictions, messages, timeline};
-use crate::report::{modules, nodes_with_logs, read_table};
+use crate::report::{modules, nodes_with_logs, read_message_log};
 
 /// Returns the regenerated HTML for a stored page, or `None` if the page is up to date or cannot be regenerated.
 pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result<String>> {
@@ -26,7 +26,7 @@ pub(super) fn regenerate_page(page: &Path, stored_bytes: &[u8]) -> Option<Result
 fn render_page(run: &RunDirectory, name: &str) -> Result<String> {
     let record = run.record()?.context("the run has no record")?;
     let history = run.history()?;
-    let table = read_table(&run.file(MESSAGES_FILE))?;
+    let table = read_message_log(&run.file(MESSAGES_FILE))?;
     let results = run.results_json().unwrap_or_default();
     let stored_contradictions = contradictions::from_json(&results);
     if name == "timeline.html" {

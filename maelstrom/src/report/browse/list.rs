@@ -7,7 +7,7 @@ use super::run::ListedRun;
 use crate::report::RunRecord;
 use crate::report::modules::{self, Module};
 use crate::report::page::badge;
-use crate::results::{Metric, number};
+use crate::results::{Metric, format_metric_value};
 
 /// The style sheet for the list of runs.
 pub(super) const STYLE: &str = include_str!("../assets/list/list.css");
@@ -44,7 +44,11 @@ pub(super) fn render(runs: &[ListedRun]) -> Markup {
 
 fn render_row(run: &ListedRun) -> Markup {
     let stored = &run.stored;
-    let cell = |metric: Metric| stored.metric(&metric).map(|value| number(&metric, value));
+    let cell = |metric: Metric| {
+        stored
+            .metric(&metric)
+            .map(|value| format_metric_value(&metric, value))
+    };
     // The list does not load histories, so request latencies are unknown. It shows stable latencies, which are stored
     // in the results. A value's stable latency is the time until it appears in all later reads.
     let stable_latency = cell(Metric::Median).zip(cell(Metric::Max));

@@ -87,7 +87,7 @@ impl<'a> BestAttempt<'a> {
             .unzip();
         let result = SuiteResult::new(suite.clone(), Bench::Eddy, results);
         let representative = finished_runs
-            .get(result.witness().unwrap_or(0))
+            .get(result.failing_run_index().unwrap_or(0))
             .unwrap_or(&runs[0]);
         let mut best = BestAttempt::from_run(representative);
         best.run_count = runs.len();
@@ -283,7 +283,7 @@ mod tests {
         );
         let results = crate::edn::parse(&results).unwrap();
         let stored = StoredRun {
-            result: Some(RunResult::checked(Metrics::read(
+            result: Some(RunResult::from_metrics(Metrics::read(
                 &results,
                 &History::default(),
             ))),

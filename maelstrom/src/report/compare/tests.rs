@@ -36,7 +36,7 @@ fn comparison_covers_options_metrics_latencies_and_verdicts() {
     let history_b = "0 invoke add 1\n0 ok add 1\n0 invoke read nil\n1 invoke add 2\n1 fail add 2\n0 ok read [1]";
     let a = create_run(&temp_dir.path().join("a"), history_a, 5.0, true);
     let b = create_run(&temp_dir.path().join("b"), history_b, 10.0, true);
-    let comparison = Comparison::of(&[&a, &b]).unwrap();
+    let comparison = Comparison::from_runs(&[&a, &b]).unwrap();
     let rows: Vec<&ComparedRow> = comparison.sections.iter().flat_map(|s| &s.rows).collect();
     let find = |name: &str| *rows.iter().find(|row| row.name == name).unwrap();
     let values = |name: &str| find(name).values.clone();
@@ -68,7 +68,7 @@ fn runs_without_results_can_be_compared() {
     let a = create_run(&temp_dir.path().join("a"), text, 5.0, false);
     let b = create_run(&temp_dir.path().join("b"), text, 5.0, false);
     b.write_failure("Node n0 exited").unwrap();
-    let comparison = Comparison::of(&[&a, &b]).unwrap();
+    let comparison = Comparison::from_runs(&[&a, &b]).unwrap();
     let mut rows = comparison.sections[0].rows.iter();
     let verdict = rows.find(|row| row.name == "verdict").unwrap();
     assert_eq!(verdict.values, ["still running", "ABORTED"]);
@@ -88,13 +88,13 @@ fn maelstrom_run_without_history_is_shown_as_aborted() {
     let b = RunDirectory::at(&temp_dir.path().join("b")).unwrap();
     let log = "WARN\t[jepsen test runner] jepsen.core: Test crashed!\nNode n1 crashed\n";
     std::fs::write(b.file("jepsen.log"), log).unwrap();
-    let text = Comparison::of(&[&a, &b]).unwrap().to_text();
+    let text = Comparison::from_runs(&[&a, &b]).unwrap().to_text();
     assert!(
         text.contains("ABORTED") && text.contains("Node n1 crashed"),
         "{text}"
     );
     let not_a_run = RunDirectory::open(temp_dir.path());
-    assert!(Comparison::of(&[&a, &not_a_run]).is_err());
+    assert!(Comparison::from_runs(&[&a, &not_a_run]).is_err());
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn each_run_is_compared_with_the_first() {
             )
         })
         .collect();
-    let comparison = Comparison::of(&runs.iter().collect::<Vec<_>>()).unwrap();
+    let comparison = Comparison::from_runs(&runs.iter().collect::<Vec<_>>()).unwrap();
     let json = comparison.to_json();
     assert_eq!(
         json["options that differ"][0]["values"],
@@ -138,7 +138,7 @@ fn options_for_other_workloads_are_ignored() {
         serde_json::to_string(&record).unwrap(),
     )
     .unwrap();
-    let comparison = Comparison::of(&[&eddy, &maelstrom]).unwrap();
+    let comparison = Comparison::from_runs(&[&eddy, &maelstrom]).unwrap();
     assert_eq!(comparison.sections[1].rows, []);
 }
 

@@ -15,7 +15,7 @@ use super::confidence::lower_bound;
 use super::print_progress;
 use crate::Workbench;
 use crate::run::console::print;
-use crate::run::{Finished, perform};
+use crate::run::{FinishedRun, perform};
 use crate::seed::Seed;
 use crate::simulation::is_same_failure;
 use crate::spec::values::Concurrency;
@@ -43,10 +43,10 @@ const DEFAULT_TIME_LIMIT_SECS: u64 = 300;
 pub fn shrink_real_time(
     spec: &TestSpec,
     seed: Seed,
-    finished: &Finished,
+    finished: &FinishedRun,
     time_limit_s: Option<u64>,
     workbench: &Workbench,
-) -> Option<Finished> {
+) -> Option<FinishedRun> {
     let seconds = time_limit_s.unwrap_or(DEFAULT_TIME_LIMIT_SECS);
     // Cap the limit, so that adding it to the current time cannot overflow.
     let deadline = Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()));
@@ -132,7 +132,7 @@ fn confirm_smallest<T>(
 }
 
 /// Returns the kinds of fault in the explanation of a failure, such as `partition`.
-fn explaining_faults(finished: &Finished) -> BTreeSet<String> {
+fn explaining_faults(finished: &FinishedRun) -> BTreeSet<String> {
     let explanation = finished.results.explained();
     explanation.map_or_else(BTreeSet::new, |explanation| {
         explanation.faults(&finished.history)
@@ -160,7 +160,7 @@ struct Trials {
     count: u64,
     failed: u64,
     /// The last run that failed.
-    last_failure: Option<Finished>,
+    last_failure: Option<FinishedRun>,
     /// How long the longest run took.
     longest_duration: Duration,
 }

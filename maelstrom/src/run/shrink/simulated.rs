@@ -8,7 +8,7 @@ use anyhow::Result;
 use eddy_bench::progress;
 
 use super::print_progress;
-use crate::exit::usage;
+use crate::exit::usage_error;
 use crate::run::console::print;
 use crate::run::perform;
 use crate::seed::Seed;
@@ -29,7 +29,7 @@ pub fn shrink_simulated(spec: &TestSpec, seed: Seed, reporting: &Reporting) -> R
     if interrupts.arrived() {
         return Ok(false);
     }
-    let budget = shrink_budget().map_err(usage)?;
+    let budget = shrink_budget().map_err(usage_error)?;
     if budget == 0 {
         print("\nNOT SHRUNK: EDDY_SHRINK is 0.");
         return Ok(false);

@@ -91,7 +91,7 @@ prop_compose! {
         label in maybe(tricky_argument()),
         node_args in prop::collection::vec(tricky_argument(), 0..3),
     ) -> TestConfig {
-        TestConfig { bin: Some(bin.into()), label, node_args, ..first.over(second) }
+        TestConfig { bin: Some(bin.into()), label, node_args, ..first.layered_over(second) }
     }
 }
 
@@ -116,7 +116,7 @@ proptest! {
         let without_conflicts = |config| TestConfig { seeds: None, node_args: Vec::new(), ..config };
         let (base, top) = (without_conflicts(base), without_conflicts(top));
         let appended = format!("{} {}", base.to_shell(), top.to_shell());
-        prop_assert_eq!(top.over(base), parse(&appended));
+        prop_assert_eq!(top.layered_over(base), parse(&appended));
     }
 
     #[test]

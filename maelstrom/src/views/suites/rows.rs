@@ -11,7 +11,7 @@ const VALUE_CHARS: usize = 4;
 
 /// A table that is printed while its suites are still running. Each row is printed as soon as it and all earlier rows
 /// are ready.
-pub struct Rows {
+pub struct RowPrinter {
     /// An empty result for each suite that will run, in table order.
     planned_suites: Vec<SuiteResult>,
     /// The results that cannot be printed yet because an earlier row is missing, by row index.
@@ -20,9 +20,9 @@ pub struct Rows {
     printed_count: usize,
 }
 
-impl Rows {
-    pub fn new(planned_suites: Vec<SuiteResult>) -> Rows {
-        Rows {
+impl RowPrinter {
+    pub fn new(planned_suites: Vec<SuiteResult>) -> RowPrinter {
+        RowPrinter {
             planned_suites,
             pending_results: BTreeMap::new(),
             printed_count: 0,
@@ -31,7 +31,7 @@ impl Rows {
 
     /// Records the result for a row, and returns the lines that can now be printed. A result for a row that was already
     /// printed is ignored.
-    pub fn add(&mut self, row_index: usize, result: &SuiteResult) -> String {
+    pub fn add_result(&mut self, row_index: usize, result: &SuiteResult) -> String {
         if row_index >= self.printed_count {
             self.pending_results.insert(row_index, result.clone());
         }
@@ -54,7 +54,7 @@ impl Rows {
         let ok = result.worst(&Metric::Ok);
         if ok.is_some_and(|ok| ok < 1.0) && !columns.metrics.contains(&Metric::Ok) {
             let (name, value) = (Metric::Ok.name(), metric_cell(result, &Metric::Ok));
-            table.note(&format!("{name} is {value}"));
+            table.push_note(&format!("{name} is {value}"));
         }
         let text = table.to_text();
         match self.planned_suites[..self.printed_count].last() {
@@ -100,8 +100,8 @@ mod tests {
         ];
         let empty_result =
             |result: &SuiteResult| SuiteResult::new(result.suite.clone(), result.bench, Vec::new());
-        let mut rows = Rows::new(results.iter().map(empty_result).collect());
-        let parts = [0, 2, 1, 0].map(|row_index| rows.add(row_index, &results[row_index]));
+        let mut rows = RowPrinter::new(results.iter().map(empty_result).collect());
+        let parts = [0, 2, 1, 0].map(|row_index| rows.add_result(row_index, &results[row_index]));
         assert_eq!(parts[0].lines().count(), 2);
         assert_eq!((&*parts[1], &*parts[3]), ("", ""));
         expect![[r#"

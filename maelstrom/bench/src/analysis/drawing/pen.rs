@@ -106,7 +106,7 @@ impl Pen<'_> {
         let (font_size, class) = (self.font_size, format!("mark {}", css_class(tone)));
         let group = self.svg.element("g").with("class", class);
         let group = group.with("data-event", event);
-        group.holding(|svg| draw_shapes(&mut Pen { svg, font_size }));
+        group.close_with_children(|svg| draw_shapes(&mut Pen { svg, font_size }));
     }
 
     /// Draws text centered on `position`. With the CSS class `start` or `end`, the text starts or ends there instead.

@@ -133,7 +133,7 @@ impl Lanes {
     }
 
     /// Draws a line that represents a network partition between `lane` and the next lane.
-    pub fn wall(&self, svg: &mut Svg, lane: usize, along: Range<f64>) {
+    pub fn partition_line(&self, svg: &mut Svg, lane: usize, along: Range<f64>) {
         let across = self.across(lane) + self.pitch / 2.0;
         let from = self.point(along.start + PARTITION_LINE_INSET, across);
         svg.line(

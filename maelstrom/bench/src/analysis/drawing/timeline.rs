@@ -205,7 +205,7 @@ impl Placement<'_> {
         if a != b {
             // Draw the partition line next to lane `b`, on the side that faces lane `a`.
             self.lanes
-                .wall(pen.svg, if a < b { b - 1 } else { b }, start..end);
+                .partition_line(pen.svg, if a < b { b - 1 } else { b }, start..end);
         }
         let wide_label_point = (corner.x + 6.0, corner.y - 10.0);
         let label_point = self.layout.pick(wide_label_point, (4.0, corner.y + 14.0));

@@ -7,7 +7,7 @@ use crate::check::references::{Part, parts};
 use crate::check::stats::NEVER_OK;
 use crate::check::{Results, Verdict};
 use crate::history::{History, Kind, Operation, Process};
-use crate::text::{cut_off, repeats_message};
+use crate::text::{cut_off, is_message_echo};
 use crate::trace::{Log, LogLine};
 
 /// The maximum number of nodes that are quoted. Together with [`LINES_PER_NODE`], this keeps the excerpt and the
@@ -36,7 +36,7 @@ impl Results {
             }
             let node_lines = (0..end).rev().filter(|&position| {
                 let line = &log.lines[position];
-                line.node == node && !line.text.trim().is_empty() && !repeats_message(&line.text)
+                line.node == node && !line.text.trim().is_empty() && !is_message_echo(&line.text)
             });
             positions.extend(node_lines.take(LINES_PER_NODE));
         }

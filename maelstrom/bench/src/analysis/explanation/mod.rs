@@ -66,7 +66,7 @@ impl Explanation {
     }
 
     /// Explains the first anomaly of a deterministic run, and tests the possible causes by replaying the run.
-    pub fn tested(
+    pub fn from_replays(
         results: &Results,
         history: &History,
         messages: &MessageTable,
@@ -110,7 +110,7 @@ impl Explanation {
 
     /// Returns an explanation for each transaction cycle and each anomaly of a Kafka-style log, except for the anomaly
     /// that the run's main explanation already covers.
-    pub fn further(results: &Results, history: &History) -> Vec<Explanation> {
+    pub fn for_other_anomalies(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
         let main_anomaly = results.explained().map(|explanation| &*explanation.anomaly);
         let other_anomalies = anomaly::cycles_and_logs(&records)
@@ -155,7 +155,7 @@ pub fn paths(history: &History, table: &MessageTable, values: &[Value]) -> Vec<S
     let values: Vec<String> = values.iter().filter_map(element).collect();
     let find_fields = || ValueFields::learn(history, table, ValueKind::Elements, &values);
     let fields = (!values.is_empty()).then(find_fields).flatten();
-    let Some(fields) = fields.filter(ValueFields::are_known) else {
+    let Some(fields) = fields.filter(ValueFields::can_prove_absence) else {
         return Vec::new();
     };
     let descriptions = values.iter();

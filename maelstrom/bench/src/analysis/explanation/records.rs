@@ -295,7 +295,7 @@ impl<'a> Records<'a> {
         );
         let [_, receiver] = self.table.ends(message);
         let mut faults = self.faults.iter().filter(|fault| fault.name == kind);
-        faults.rfind(|fault| fault.hits(receiver) && fault.is_between(sent_at, ended_at))
+        faults.rfind(|fault| fault.hits(receiver) && fault.overlaps(sent_at, ended_at))
     }
 }
 

@@ -11,13 +11,13 @@ impl Results {
     #[doc(hidden)]
     pub fn explain(&mut self, history: &History, messages: Option<&MessageTable>) {
         let explain = || Explanation::of(self, history, messages);
-        self.explained = self.workload_counts().then(explain).flatten();
+        self.explained = self.uses_workload_findings().then(explain).flatten();
         let clients = messages
             .map(|messages| messages.ends_of_processes(history))
             .into_iter()
             .flat_map(|[clients, _]| clients)
             .map(|(process, name)| (process, name.to_owned()));
-        self.name_clients(clients.collect());
+        self.set_client_names(clients.collect());
     }
 
     /// Explains a deterministic run, and tests the cause by replaying the run. Does nothing if the run was interrupted.
@@ -30,7 +30,7 @@ impl Results {
         replay: Replay<'_>,
     ) {
         if !self.is_interrupted() {
-            self.explained = Explanation::tested(self, history, messages, replay);
+            self.explained = Explanation::from_replays(self, history, messages, replay);
             self.is_explanation_tested = true;
         }
     }

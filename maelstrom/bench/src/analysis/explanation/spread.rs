@@ -71,7 +71,7 @@ impl<'a> Spread<'a> {
 
     /// Returns the rows of the messages that brought the value to `endpoint`, starting at the node that received it
     /// from a client. Returns `None` if the value did not reach `endpoint`.
-    pub(crate) fn way_to(&self, endpoint: usize) -> Option<Vec<usize>> {
+    pub(crate) fn path_to(&self, endpoint: usize) -> Option<Vec<usize>> {
         let mut path = Vec::new();
         let mut current = endpoint;
         while let Some(row) = self.received.get(&current)?.row {
@@ -83,7 +83,7 @@ impl<'a> Spread<'a> {
     }
 
     /// Returns the rows of the messages to `endpoint` that carried the value but did not arrive.
-    pub(crate) fn missing_to(&self, endpoint: usize) -> Vec<usize> {
+    pub(crate) fn undelivered_to(&self, endpoint: usize) -> Vec<usize> {
         let rows = self.missing.iter().copied();
         rows.filter(|&row| self.table.rows[row].dest == endpoint)
             .collect()
@@ -113,7 +113,9 @@ impl<'a> Spread<'a> {
         }
         let mut nodes_by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for &node in &unreached_nodes {
-            let nodes = nodes_by_reason.entry(self.attempts(node)).or_default();
+            let nodes = nodes_by_reason
+                .entry(self.describe_failed_attempts(node))
+                .or_default();
             nodes.push(table.endpoints[node].clone());
         }
         for (reason, nodes) in nodes_by_reason {
@@ -123,8 +125,8 @@ impl<'a> Spread<'a> {
     }
 
     /// Returns a clause that explains why the value did not reach `node`.
-    pub fn attempts(&self, node: usize) -> String {
-        failed_attempts(self.table, &self.missing_to(node))
+    pub fn describe_failed_attempts(&self, node: usize) -> String {
+        failed_attempts(self.table, &self.undelivered_to(node))
     }
 }
 

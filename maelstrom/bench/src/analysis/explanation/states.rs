@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Explanation, Picture, Shape, Timeline};
-use crate::trace::{LEADING, NodeState, StateLog};
+use crate::trace::{LEADER_ROLES, NodeState, StateLog};
 
 impl Explanation {
     /// Annotates the picture with the nodes' reported states. For a lost value, the annotation shows whether the node's
@@ -57,7 +57,7 @@ fn add_roles(timeline: &mut Timeline, states: &StateLog) {
         .into_iter()
         .filter_map(|(lane, (at, mark_index))| {
             let reported_state = last_state(states, &timeline.lanes[lane], at)?;
-            let is_leader = LEADING.contains(&reported_state["role"].as_str()?);
+            let is_leader = LEADER_ROLES.contains(&reported_state["role"].as_str()?);
             Some(((at, mark_index), is_leader, describe_role(&reported_state)?))
         });
     let mut roles: Vec<_> = roles.collect();

@@ -254,7 +254,7 @@ fn value_fields(workload: &str, table: &MessageTable) -> BTreeSet<String> {
     let mut bytes = 0;
     let is_within_limit = |row: &&MessageRow| {
         bytes += table.body(row).len();
-        bytes <= MAX_SEARCHED_BYTES && !table.is_cut_off(row)
+        bytes <= MAX_SEARCHED_BYTES && !table.is_body_truncated(row)
     };
     let end = table.rows.iter().take_while(is_within_limit).count();
     ValueFields::for_set_workload(table, end).map_or_else(BTreeSet::new, |mut fields| {
@@ -278,7 +278,7 @@ fn visible_rows(rows: &[MessageRow], focus_us: Option<i64>) -> Range<usize> {
 }
 
 /// Returns a fault as JSON, with the fields that the report pages display.
-pub fn shown_fault(fault: &FaultInterval) -> Json {
+pub fn fault_to_json(fault: &FaultInterval) -> Json {
     json!({
         "name": fault.name,
         "from": fault.from.as_micros() as i64,
@@ -295,13 +295,13 @@ fn finding_json(finding: &Finding) -> Json {
 
 /// Returns an explanation's event as JSON for the page.
 fn event_json(event: &Event) -> Json {
-    let (name, number) = event.record.named();
+    let (name, number) = event.record.kind_and_id();
     json!({ "time": event.at.as_micros() as i64, "text": event.text, (name): number })
 }
 
 /// Returns a fault as JSON for the page. For a partition, this includes the blocked senders of each receiver.
 fn fault_json_with_blocked_links(fault: &FaultInterval) -> Json {
-    let mut fields = shown_fault(fault);
+    let mut fields = fault_to_json(fault);
     if !fault.blocked.is_empty() {
         fields["blocked"] = json!(fault.blocked);
     }
@@ -317,7 +317,7 @@ pub struct Timeline<'a> {
     /// The names of the operations' functions, such as `read`.
     #[serde(rename = "fs")]
     pub functions: Vec<&'a str>,
-    /// The faults, in the format of [`shown_fault`].
+    /// The faults, in the format of [`fault_to_json`].
     pub faults: Vec<Json>,
     /// The history indices of the operations that are involved in anomalies.
     pub anomalies: &'a [usize],

@@ -143,7 +143,7 @@ fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice>
     let empty_message_advice = Advice::new(
         "batches",
         describe_cost(costs.empty, "exchanges that carry no value"),
-        "Send a batch only when a value is waiting for that neighbour.",
+        "Send a batch only when a value is waiting for that neighbor.",
     );
     let is_busy = stats.per_second >= BATCHABLE_RATE_MIN;
     // Report empty messages only in a busy run. With few values, heartbeats make up much of the traffic of any design.
@@ -156,7 +156,7 @@ fn largest_waste_advice(traffic: &Traffic, stats: &ValueStats) -> Option<Advice>
             costs.fully_resent,
             "batches whose values the same sender has all delivered before",
         );
-        let remedy = "Send a neighbour only the values that it has not acknowledged, and nothing if there are none.";
+        let remedy = "Send a neighbor only the values that it has not acknowledged, and nothing if there are none.";
         candidates.push((costs.fully_resent, Advice::new("batches", finding, remedy)));
     } else {
         candidates.push((costs.resent, resend_advice));

@@ -120,7 +120,7 @@ impl Traffic {
             operations,
             messages: messages.len(),
             bytes: types.iter().map(|kind| kind.bytes).sum(),
-            truncated: count(&|message| table.is_cut_off(message.row)),
+            truncated: count(&|message| table.is_body_truncated(message.row)),
             types,
             replies: count(&|message| message.is_reply),
             errors: count(&|message| message.kind == "error"),

@@ -66,7 +66,7 @@ impl TracedValues {
             values_by_message: messages.iter().map(values_in_message).collect(),
             sightings: index_by_node_and_value(sightings),
         };
-        if !fields.are_known() || !values.are_sightings_explained(messages) {
+        if !fields.can_prove_absence() || !values.are_sightings_explained(messages) {
             return Err(Untraceable::NotInMessages);
         }
         Ok(Some(values))

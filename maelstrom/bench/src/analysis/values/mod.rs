@@ -102,7 +102,7 @@ impl<'a> ValueFields<'a> {
         let server_rows: Vec<usize> = (0..end)
             .filter(|&row| table.is_between_servers(&table.rows[row]))
             .collect();
-        let is_truncated = |&row: &usize| table.is_cut_off(&table.rows[row]);
+        let is_truncated = |&row: &usize| table.is_body_truncated(&table.rows[row]);
         if server_rows.iter().any(is_truncated) {
             return None;
         }
@@ -131,7 +131,7 @@ impl<'a> ValueFields<'a> {
 
     /// Returns whether a value's absence from the messages is meaningful. That is the case if at least one field is
     /// known to hold values, or if the servers exchanged no messages.
-    pub fn are_known(&self) -> bool {
+    pub fn can_prove_absence(&self) -> bool {
         !self.trusted_fields.is_empty() || self.has_no_server_messages
     }
 

@@ -23,10 +23,10 @@ use rand::RngExt;
 pub use combine::{Filter, For, Limit, Mix, Then};
 pub use each_node::EachNode;
 pub use keys::{Access, KeyPool};
-pub(crate) use pinned::Pinned;
+pub(crate) use pinned::PinnedGenerator;
 #[doc(hidden)]
 pub use pinned::PinnedOperation;
-pub(crate) use retimed::Retimed;
+pub(crate) use retimed::TimeScaled;
 pub use threads::Threads;
 
 use crate::edn::{self, Value};

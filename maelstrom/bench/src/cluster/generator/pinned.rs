@@ -26,7 +26,10 @@ impl PinnedOperation {
     /// Pins an invocation from a run with `threads` client threads. Returns `None` if the text format cannot represent
     /// the invocation fully. Also returns `None` if the text contains `;` (a delimiter in replay tokens) or `'` (a
     /// shell quote).
-    pub(crate) fn of(invocation: &Operation, threads: usize) -> Option<PinnedOperation> {
+    pub(crate) fn from_invocation(
+        invocation: &Operation,
+        threads: usize,
+    ) -> Option<PinnedOperation> {
         let Process::Client(process) = invocation.process else {
             return None;
         };
@@ -48,7 +51,7 @@ impl PinnedOperation {
 
     /// Returns a copy of this operation whose time is further away from `interval` by `margin`. A time inside the
     /// interval is not changed.
-    pub(crate) fn away_from(
+    pub(crate) fn shifted_away_from(
         &self,
         interval: &RangeInclusive<Duration>,
         margin: Duration,
@@ -96,26 +99,26 @@ impl FromStr for PinnedOperation {
 }
 
 /// A generator that replays pinned operations in order. An operation whose thread is busy delays all later operations.
-pub(crate) struct Pinned {
+pub(crate) struct PinnedGenerator {
     operations: VecDeque<PinnedOperation>,
     /// The workload's generator. It still observes the history, because the workload's final phase may depend on these
     /// observations.
     original_generator: Box<dyn Generator>,
 }
 
-impl Pinned {
+impl PinnedGenerator {
     pub(crate) fn new(
         operations: Vec<PinnedOperation>,
         original_generator: Box<dyn Generator>,
-    ) -> Pinned {
-        Pinned {
+    ) -> PinnedGenerator {
+        PinnedGenerator {
             operations: operations.into(),
             original_generator,
         }
     }
 }
 
-impl Generator for Pinned {
+impl Generator for PinnedGenerator {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
         let Some(next) = self.operations.front() else {
             return Next::Done;

@@ -9,17 +9,17 @@ use crate::history::Operation;
 
 /// Runs a generator on a clock that is faster or slower than the run's clock. This scales the frequency of operations,
 /// regardless of whether the generator uses a rate or precomputed arrival times.
-pub(crate) struct Retimed {
+pub(crate) struct TimeScaled {
     inner: Box<dyn Generator>,
     /// The speed of the generator's clock relative to the run's clock. It is shared, and can change at any time.
     speed: Rc<Cell<f64>>,
     clock: Clock,
 }
 
-impl Retimed {
-    pub(crate) fn new(inner: Box<dyn Generator>, speed: Rc<Cell<f64>>) -> Retimed {
+impl TimeScaled {
+    pub(crate) fn new(inner: Box<dyn Generator>, speed: Rc<Cell<f64>>) -> TimeScaled {
         let clock = Clock::default();
-        Retimed {
+        TimeScaled {
             inner,
             speed,
             clock,
@@ -27,7 +27,7 @@ impl Retimed {
     }
 }
 
-impl Generator for Retimed {
+impl Generator for TimeScaled {
     fn next(&mut self, turn: &mut Turn<'_>) -> Next {
         let speed = self.speed.get();
         if speed != self.clock.speed() {
@@ -46,8 +46,12 @@ impl Generator for Retimed {
                 thread,
                 at,
                 invocation,
-            } => Next::invoke(thread, self.clock.time_of(at).min(turn.now), invocation),
-            Next::Wait(until) => Next::Wait(until.map(|until| self.clock.time_of(until))),
+            } => Next::invoke(
+                thread,
+                self.clock.base_time_at(at).min(turn.now),
+                invocation,
+            ),
+            Next::Wait(until) => Next::Wait(until.map(|until| self.clock.base_time_at(until))),
             Next::Done => Next::Done,
         }
     }

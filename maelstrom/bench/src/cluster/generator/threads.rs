@@ -155,14 +155,14 @@ impl Threads {
 
     /// Restores the process number that a thread had in an earlier run, when that run is resumed. A thread that already
     /// has a higher process number keeps that number.
-    pub(crate) fn continue_as(&mut self, thread: usize, process: u64) {
+    pub(crate) fn restore_process(&mut self, thread: usize, process: u64) {
         self.process[thread] = self.process[thread].max(process);
         let next = self.process[thread] + self.len() as u64;
         self.next_process[thread] = self.next_process[thread].max(next);
     }
 
     /// Assigns a new process number to a free thread.
-    pub(crate) fn abandon(&mut self, thread: usize) {
+    pub(crate) fn replace_process(&mut self, thread: usize) {
         self.process[thread] = self.new_process(thread);
     }
 

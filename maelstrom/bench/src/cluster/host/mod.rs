@@ -22,7 +22,7 @@ use anyhow::Result;
 
 pub use file_name::file_names;
 #[cfg(unix)]
-pub(crate) use output::cause_in_log;
+pub(crate) use output::crash_cause_from_log;
 #[cfg(unix)]
 pub use process::{
     Command, Interrupts, ProcessHost, Waker, is_executable, on_path, raise_file_limit,

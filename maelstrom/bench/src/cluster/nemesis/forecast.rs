@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{FaultContext, Nemesis, STREAM};
+use super::{FaultContext, Nemesis, RNG_STREAM};
 use crate::seed::Seed;
 
 impl Nemesis {
@@ -16,12 +16,12 @@ impl Nemesis {
         seed: Seed,
         time_limit: Duration,
     ) -> Duration {
-        let mut rng = seed.stream(STREAM);
+        let mut rng = seed.stream(RNG_STREAM);
         let mut cx = FaultContext::detached(nodes, &mut rng);
         let mut total = Duration::ZERO;
         while let Some(at) = self.next_at().filter(|at| *at < time_limit) {
             self.act(at, &mut cx);
-            if cx.faults.borrow().cuts_a_link() {
+            if cx.faults.borrow().has_cut_links() {
                 total += self.next_at().unwrap_or(time_limit).min(time_limit) - at;
             }
         }
@@ -58,7 +58,7 @@ mod tests {
         let records = |kept: Kept| {
             let schedule = Partition::any().every(Duration::from_secs(1));
             let mut nemesis = Nemesis::new(vec![schedule]).keep(kept);
-            let (nodes, mut rng) = (nodes(5), Seed(1).stream(STREAM));
+            let (nodes, mut rng) = (nodes(5), Seed(1).stream(RNG_STREAM));
             let mut cx = FaultContext::detached(&nodes, &mut rng);
             let act = |_| {
                 let at = nemesis.next_at()?;

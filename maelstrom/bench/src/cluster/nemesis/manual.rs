@@ -67,7 +67,7 @@ impl ManualFaults {
         cx: &mut FaultContext<'_>,
     ) -> Vec<FaultRecord> {
         let mut faults = Faults::default();
-        history.iter().for_each(|entry| faults.see(entry));
+        history.iter().for_each(|entry| faults.observe(entry));
         let node_index = |name: &String| node_index(name, cx);
         for fault in faults.in_force() {
             let nodes = fault.nodes.iter().map(node_index);

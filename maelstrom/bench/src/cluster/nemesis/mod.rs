@@ -27,7 +27,7 @@ pub use catalog::{FaultSpec, Faults};
 pub use network::{Delays, Duplication, LatencySpike, Loss};
 pub use partition::{Partition, PartitionKind};
 pub use process::{ClockSkew, Kill, Pause, Target};
-pub(crate) use process::{action_called, crash};
+pub(crate) use process::{action_for_function, kill_and_restart};
 
 use manual::ManualFaults;
 
@@ -39,7 +39,7 @@ use crate::seed::ChaCha8Rng;
 use crate::steering::Command;
 
 /// The name of the random number stream that is used to sample faults.
-pub(crate) const STREAM: &str = "nemesis";
+pub(crate) const RNG_STREAM: &str = "nemesis";
 
 /// The parts of a run that a fault can affect.
 #[non_exhaustive]

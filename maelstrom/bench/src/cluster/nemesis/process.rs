@@ -65,14 +65,14 @@ pub(super) const PAUSE: [Transition; 2] = [
 ];
 
 /// Returns the action for the history function `f`, if `f` is `kill`, `start`, `pause` or `resume`.
-pub(crate) fn action_called(f: &str) -> Option<fn(usize) -> Action> {
+pub(crate) fn action_for_function(f: &str) -> Option<fn(usize) -> Action> {
     let mut transitions = [KILL, PAUSE].into_iter().flatten();
     let transition = transitions.find(|(function, ..)| *function == f);
     transition.map(|(_, _, action)| action)
 }
 
 /// Kills a node and restarts it immediately.
-pub(crate) fn crash(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+pub(crate) fn kill_and_restart(node: usize, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
     let name = Value::from(cx.nodes[node].as_str());
     let records = KILL.map(|transition| apply_transition(cx, &[node], name.clone(), transition));
     records.into()

@@ -26,7 +26,7 @@ pub(crate) struct Request {
 impl Request {
     /// Returns the index of the clock entry that tracks this request. If two requests share an entry, a clock that
     /// includes the later request also includes the earlier request.
-    pub fn entry(self) -> usize {
+    pub fn entry_index(self) -> usize {
         self.node % MAX_ENTRIES
     }
 }
@@ -34,15 +34,15 @@ impl Request {
 impl CausalPast {
     /// Returns whether information about a request may have reached the clock's owner.
     pub fn includes(&self, request: Request) -> bool {
-        let bound = self.bounds().get(request.entry());
+        let bound = self.bounds().get(request.entry_index());
         bound.is_some_and(|&bound| request.operation < bound)
     }
 
     /// Adds a request, and with it all earlier requests to the same node.
     pub(super) fn add(&mut self, request: Request) {
         let mut bounds = [0; MAX_ENTRIES];
-        bounds[request.entry()] = request.operation + 1;
-        self.merge_bounds(&bounds[..=request.entry()]);
+        bounds[request.entry_index()] = request.operation + 1;
+        self.merge_bounds(&bounds[..=request.entry_index()]);
     }
 
     /// Merges another clock into this clock.
@@ -92,15 +92,15 @@ mod tests {
 
         net.send_for(None, now, contacted_node, nodes[0], "{}".into());
         net.send_for(Some(7), now, client, contacted_node, "{}".into());
-        assert!(net.past(contacted_node).includes(request(7)));
-        assert!(!net.past(contacted_node).includes(request(8)));
+        assert!(net.causal_past(contacted_node).includes(request(7)));
+        assert!(!net.causal_past(contacted_node).includes(request(8)));
         assert!(
-            !net.past(nodes[0]).includes(request(7)),
+            !net.causal_past(nodes[0]).includes(request(7)),
             "the message to n0 was sent before the request arrived"
         );
 
-        net.note_author(contacted_node, nodes[1]);
+        net.record_author(contacted_node, nodes[1]);
         net.send_for(None, now, nodes[1], nodes[0], "{}".into());
-        assert!(net.past(nodes[0]).includes(request(7)));
+        assert!(net.causal_past(nodes[0]).includes(request(7)));
     }
 }

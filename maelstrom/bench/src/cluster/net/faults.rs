@@ -182,7 +182,7 @@ impl Faults {
     }
 
     /// Returns whether any link is cut.
-    pub(crate) fn cuts_a_link(&self) -> bool {
+    pub(crate) fn has_cut_links(&self) -> bool {
         self.cuts
             .values()
             .flat_map(BTreeMap::values)

@@ -150,7 +150,7 @@ impl MessageLog {
 
     /// Writes a send event. `operation` is the history index of the operation that sent the message, if any.
     pub(super) fn write_send(&mut self, at: Duration, message: &Message, operation: Option<usize>) {
-        if !self.quota.admit(message.body.len()) {
+        if !self.quota.try_charge(message.body.len()) {
             self.first_omitted.get_or_insert(message.id);
             return;
         }

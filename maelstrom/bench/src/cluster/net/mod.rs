@@ -180,16 +180,16 @@ impl Net {
     }
 
     /// Returns the client operations that may have influenced an endpoint.
-    pub(crate) fn past(&self, id: EndpointId) -> &CausalPast {
+    pub(crate) fn causal_past(&self, id: EndpointId) -> &CausalPast {
         &self.endpoints[id.index()].causal_past
     }
 
     /// Records that the next message with sender `src` was really written by `author`. This happens when a node
     /// forwards a request and keeps its original sender. The operations that may have influenced `author` are then
     /// considered to have influenced `src` and its message too.
-    pub(crate) fn note_author(&mut self, author: EndpointId, src: EndpointId) {
+    pub(crate) fn record_author(&mut self, author: EndpointId, src: EndpointId) {
         if author != src {
-            let past = self.past(author).clone();
+            let past = self.causal_past(author).clone();
             self.endpoints[src.index()].causal_past.merge(&past);
         }
     }
@@ -200,7 +200,7 @@ impl Net {
     }
 
     /// Replaces the network's fault state with a shared handle from the caller.
-    pub(crate) fn share_faults(&mut self, faults: Rc<RefCell<Faults>>) {
+    pub(crate) fn set_faults(&mut self, faults: Rc<RefCell<Faults>>) {
         self.faults = faults;
     }
 
@@ -304,7 +304,7 @@ impl Net {
     }
 
     /// Sets a lower bound on the latency of messages between servers.
-    pub(crate) fn set_least_latency(&mut self, min_latency: Duration) {
+    pub(crate) fn set_min_latency(&mut self, min_latency: Duration) {
         self.min_latency = min_latency;
     }
 
@@ -314,7 +314,7 @@ impl Net {
     }
 
     /// Adds `lag` to the latency of later messages between two nodes. Services are not affected.
-    pub(crate) fn set_lag(&mut self, lag: Duration) {
+    pub(crate) fn set_extra_latency(&mut self, lag: Duration) {
         self.extra_latency = lag;
     }
 

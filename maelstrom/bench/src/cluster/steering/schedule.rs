@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use super::{Command, Given, Steering};
+use super::{Command, IssuedCommand, Steering};
 use crate::limits::SECONDS_OR_RUNS;
 
 /// A command with its time, measured from the start of the history.
@@ -165,10 +165,10 @@ impl Schedule {
 }
 
 impl Steering for Schedule {
-    fn next(&mut self, now: Duration) -> Option<Given> {
+    fn next(&mut self, now: Duration) -> Option<IssuedCommand> {
         let is_due = self.commands.front().is_some_and(|first| first.at <= now);
         let scheduled = is_due.then(|| self.commands.pop_front()).flatten()?;
-        Some(Given {
+        Some(IssuedCommand {
             command: scheduled.command,
             answer_to: None,
         })

@@ -10,7 +10,7 @@ use super::Command;
 /// A source of commands.
 pub trait Steering {
     /// Returns the next command that is due at `now`, measured from the start of the history.
-    fn next(&mut self, now: Duration) -> Option<Given>;
+    fn next(&mut self, now: Duration) -> Option<IssuedCommand>;
 
     /// Returns the due time of the next command, if known.
     fn next_at(&self) -> Option<Duration>;
@@ -30,7 +30,7 @@ pub trait Steering {
 
 /// A command that has been issued, with an optional channel for the response.
 #[derive(Debug)]
-pub struct Given {
+pub struct IssuedCommand {
     /// The command.
     pub command: Command,
     /// The channel for the response, or `None` if the issuer does not wait for a response.
@@ -51,19 +51,19 @@ pub enum Response {
 }
 
 /// An interactive source of commands. Other threads send the commands, and each command is due as soon as it arrives.
-pub struct Person(Receiver<Given>);
+pub struct InteractiveSteering(Receiver<IssuedCommand>);
 
-impl Person {
+impl InteractiveSteering {
     /// Creates the source and its sender. After each send, the caller must wake the host that runs the nodes, so that
     /// the run notices the command.
-    pub fn new() -> (Sender<Given>, Person) {
+    pub fn new() -> (Sender<IssuedCommand>, InteractiveSteering) {
         let (sender, receiver) = channel();
-        (sender, Person(receiver))
+        (sender, InteractiveSteering(receiver))
     }
 }
 
-impl Steering for Person {
-    fn next(&mut self, _: Duration) -> Option<Given> {
+impl Steering for InteractiveSteering {
+    fn next(&mut self, _: Duration) -> Option<IssuedCommand> {
         self.0.try_recv().ok()
     }
 

@@ -27,7 +27,7 @@ type FaultKind = (&'static str, &'static str, &'static str);
 
 /// The kinds of faults with their colors, in the order of plot legends. User-defined faults are not listed, and sort
 /// after these kinds.
-pub const COLOURS: [(&str, &str); 9] = [
+pub const COLORS: [(&str, &str); 9] = [
     ("partition", "#E9DCA0"),
     ("kill", "#E9A4A0"),
     ("pause", "#A0B1E9"),
@@ -64,7 +64,7 @@ pub struct FaultInterval {
 
 impl FaultInterval {
     /// Returns whether the fault was active at any time between `from` and `to`.
-    pub fn is_between(&self, from: Duration, to: Duration) -> bool {
+    pub fn overlaps(&self, from: Duration, to: Duration) -> bool {
         self.from <= to && from <= self.to
     }
 
@@ -118,7 +118,7 @@ pub struct Faults {
 
 impl Faults {
     /// Processes a history entry. Entries that are not from the nemesis are ignored.
-    pub fn see(&mut self, entry: &Operation) {
+    pub fn observe(&mut self, entry: &Operation) {
         if entry.process != Process::Nemesis {
             return;
         }
@@ -232,8 +232,8 @@ impl Faults {
             fault.to = fault.to.min(end.max(fault.from));
         }
         self.completed.sort_by_key(|fault| {
-            let rank = COLOURS.iter().position(|(name, _)| *name == fault.name);
-            (rank.unwrap_or(COLOURS.len()), fault.index, fault.to)
+            let rank = COLORS.iter().position(|(name, _)| *name == fault.name);
+            (rank.unwrap_or(COLORS.len()), fault.index, fault.to)
         });
         self.completed
     }
@@ -242,7 +242,7 @@ impl Faults {
 /// Returns the fault intervals of a history, sorted by kind and then by time.
 pub fn fault_intervals(history: &History) -> Vec<FaultInterval> {
     let mut faults = Faults::default();
-    history.iter().for_each(|entry| faults.see(entry));
+    history.iter().for_each(|entry| faults.observe(entry));
     let end = history.end();
     faults.intervals(end)
 }
@@ -373,7 +373,7 @@ mod tests {
         let history = history(&[round; 100].join("\n"));
         let mut faults = Faults::default();
         for entry in history.iter() {
-            faults.see(entry);
+            faults.observe(entry);
             assert!(faults.intervals.len() <= 1);
         }
         let intervals = faults.intervals(history.end());

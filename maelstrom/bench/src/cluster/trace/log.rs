@@ -77,7 +77,7 @@ impl Log {
         })?;
         Ok(Log {
             lines,
-            is_truncated: quota.is_used_up(),
+            is_truncated: quota.is_exhausted(),
         })
     }
 }

@@ -104,13 +104,13 @@ impl MessageTable {
         while read_record_line(&mut log, &mut line).context("reading the messages")? {
             line_number += 1;
             match MessageEvent::parse(&line) {
-                Ok(Some(MessageEvent::Sent { body, .. })) if !quota.admit(body.len()) => break,
+                Ok(Some(MessageEvent::Sent { body, .. })) if !quota.try_charge(body.len()) => break,
                 Ok(event) => table.add_event(event),
                 Err(_) if !line.ends_with('\n') => table.is_truncated = true,
                 Err(error) => return Err(error).with_context(|| format!("line {line_number}")),
             }
         }
-        table.is_truncated |= quota.is_used_up();
+        table.is_truncated |= quota.is_exhausted();
         // Free the index of requests, because no more replies can follow.
         table.requests = RequestIndex::default();
         Ok(table)
@@ -264,7 +264,7 @@ impl MessageTable {
     }
 
     /// Returns whether a message's body was truncated.
-    pub fn is_cut_off(&self, row: &MessageRow) -> bool {
+    pub fn is_body_truncated(&self, row: &MessageRow) -> bool {
         self.body(row).ends_with('…')
     }
 

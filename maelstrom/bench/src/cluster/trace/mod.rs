@@ -12,11 +12,11 @@ mod states;
 mod versioned;
 
 pub use events::MessageEvent;
-pub use faults::{COLOURS, FaultInterval, Faults, fault_intervals};
+pub use faults::{COLORS, FaultInterval, Faults, fault_intervals};
 pub use latencies::{Timing, latencies, timings};
 pub use log::{Log, LogLine};
 pub(crate) use messages::scalars;
 pub use messages::{EndpointRole, MessageRow, MessageTable, role};
 pub use moves::{AdversaryMove, adversary_moves};
-pub(crate) use states::LEADING;
+pub(crate) use states::LEADER_ROLES;
 pub use states::{NodeState, StateLog, StateReport, StateUpdate};

@@ -30,7 +30,7 @@ const VERSION: u64 = 2;
 const CHANGE_MARKER: &str = "+=";
 
 /// The role names that denote a leader; see `docs/live.md`.
-pub(crate) const LEADING: [&str; 3] = ["leader", "primary", "coordinator"];
+pub(crate) const LEADER_ROLES: [&str; 3] = ["leader", "primary", "coordinator"];
 
 /// The full state of a node, valid until the node's next report.
 #[derive(Clone, Debug, PartialEq, Eq)]

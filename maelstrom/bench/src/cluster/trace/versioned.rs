@@ -33,7 +33,7 @@ pub(super) fn read(
 ) -> Result<Quota> {
     let mut line = String::new();
     let mut line_number = 0;
-    while !quota.is_used_up()
+    while !quota.is_exhausted()
         && read_record_line(&mut file, &mut line)
             .with_context(|| format!("reading the {entry_name}"))?
     {
@@ -50,7 +50,7 @@ pub(super) fn read(
             }
         } else {
             parse_entry(&line).map(|bytes| {
-                quota.admit(bytes);
+                quota.try_charge(bytes);
             })
         };
         if result.is_err() && !line.ends_with('\n') {

@@ -130,12 +130,12 @@ impl Results {
 
     /// Returns whether the findings of the workload's checker are used. In an interrupted run, they are used only if
     /// they prove an anomaly.
-    pub(crate) fn workload_counts(&self) -> bool {
+    pub(crate) fn uses_workload_findings(&self) -> bool {
         self.uses_findings_of(&*self.workload)
     }
 
     /// Sets the client name of each process, as it appears in the messages.
-    pub(crate) fn name_clients(&mut self, clients: ClientNames) {
+    pub(crate) fn set_client_names(&mut self, clients: ClientNames) {
         self.clients = clients;
     }
 

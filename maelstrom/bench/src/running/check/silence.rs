@@ -58,8 +58,8 @@ pub(crate) fn find(history: &History, settings: &Settings) -> Vec<Silence> {
                 *node = new_silence(node.node, Some(answer.time));
             }
             Some(_) => {}
-            None if outages(node.node)
-                .any(|outage| outage.is_between(invocation.time, ended_at)) => {}
+            None if outages(node.node).any(|outage| outage.overlaps(invocation.time, ended_at)) => {
+            }
             None if node.last_reply_at <= Some(invocation.time) => {
                 node.unanswered_count += 1;
                 node.includes_final_phase |= invocation.is_final();

@@ -73,7 +73,7 @@ impl Run<'_> {
 
     fn run_adversary_step(&mut self, now: Duration) -> Result<()> {
         let mut attack = self.attack.take().expect("the adversary is active");
-        let result = self.with_faults(|_, cx| attack.act(now, cx));
+        let result = self.with_faults(|_, cx| attack.run_next_task(now, cx));
         let requests = attack.take_requests();
         self.attack = Some(attack);
         result?;
@@ -152,7 +152,7 @@ impl Run<'_> {
     fn acknowledge_write(&mut self, request: Request) {
         let now = self.now();
         if let Some(attack) = self.attack.as_mut().filter(|_| request.is_write) {
-            attack.acknowledged(now, request);
+            attack.on_write_acknowledged(now, request);
         }
     }
 }

@@ -43,10 +43,10 @@ use anyhow::Result;
 use crate::check::silence;
 use crate::decisions::DecisionCounts;
 use crate::edn::Value;
-use crate::generator::{Generator, Pinned, Threads};
+use crate::generator::{Generator, PinnedGenerator, Threads};
 use crate::history::{History, Kind, Operation, Process};
 use crate::host::{Event, Host, Interrupted};
-use crate::nemesis::{Attack, FaultContext, FaultRecord, Nemesis, crash};
+use crate::nemesis::{Attack, FaultContext, FaultRecord, Nemesis, kill_and_restart};
 use crate::net::{Body, EndpointId, Message, Net, Role};
 use crate::seed::ChaCha8Rng;
 use crate::service::{self, Service};
@@ -74,11 +74,11 @@ pub use warnings::{Warning, WarningKind};
 /// The run aborts if a node fails to initialize, if a node exits, or if the user interrupts it. [`Outcome::failure`]
 /// then holds the reason, and the outcome still contains everything recorded so far.
 pub fn run(plan: Plan, host: &mut dyn Host, observer: &mut dyn Observer) -> Outcome {
-    poll_once(run_on(plan, host, observer))
+    poll_once(run_async(plan, host, observer))
 }
 
 /// The async version of [`run`]. The future is pending while the host's [`poll_wait`](Host::poll_wait) is pending.
-pub(crate) async fn run_on(
+pub(crate) async fn run_async(
     plan: Plan,
     host: &mut dyn Host,
     observer: &mut dyn Observer,
@@ -166,7 +166,7 @@ struct Run<'a> {
 impl<'a> Run<'a> {
     fn new(mut plan: Plan, host: &'a mut dyn Host, observer: &'a mut dyn Observer) -> Run<'a> {
         let mut net = Net::new(plan.latency, plan.seed, plan.recording);
-        net.share_faults(plan.faults.clone());
+        net.set_faults(plan.faults.clone());
         let mut in_flight = plan.in_flight.take();
         if let Some(steering) = &plan.steering
             && steering.controls_messages()
@@ -199,7 +199,7 @@ impl<'a> Run<'a> {
             net,
             services,
             service_rng: plan.seed.stream("services"),
-            nemesis_rng: plan.seed.stream(crate::nemesis::STREAM),
+            nemesis_rng: plan.seed.stream(crate::nemesis::RNG_STREAM),
             generator_rng: plan.seed.stream("generator"),
             threads: Threads::new(concurrency),
             workers: (0..concurrency)
@@ -263,7 +263,10 @@ impl<'a> Run<'a> {
             None => self.workload_phases(),
         };
         if !self.plan.pinned_operations.is_empty() {
-            main = Box::new(Pinned::new(self.plan.pinned_operations.clone(), main));
+            main = Box::new(PinnedGenerator::new(
+                self.plan.pinned_operations.clone(),
+                main,
+            ));
         }
         let mut start = self.now();
         if has_prefix {
@@ -417,7 +420,7 @@ impl<'a> Run<'a> {
                 Ok(())
             }
             Event::Exited { node, report } => Err(self.node_exit_error(node, &report)),
-            Event::Crash { node } => self.with_faults(|_, cx| crash(node, cx)),
+            Event::Crash { node } => self.with_faults(|_, cx| kill_and_restart(node, cx)),
             Event::TimeReached | Event::Woken => Ok(()),
         }
     }
@@ -493,7 +496,7 @@ impl<'a> Run<'a> {
             if let (Some(attack), Route::Peers { from, to }) = (&mut self.attack, route)
                 && from != to
             {
-                attack.sent(
+                attack.on_message_sent(
                     at,
                     &Message::new(self.net.next_id(), src, dest, body.clone()),
                 );

@@ -192,7 +192,7 @@ impl Run<'_> {
         let (kind, problem) = match (src, dest) {
             (Ok(src), Ok(dest)) => {
                 self.warn_if_before_init(node, dest, line);
-                self.net.note_author(EndpointId::of_node(node), src);
+                self.net.record_author(EndpointId::of_node(node), src);
                 self.send(src, dest, parsed.body.into());
                 return;
             }

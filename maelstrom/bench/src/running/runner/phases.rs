@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::{Run, earliest};
-use crate::generator::{Generator, Next, Pinned, Turn};
+use crate::generator::{Generator, Next, PinnedGenerator, Turn};
 use crate::workload::FinalPhase;
 
 /// The time that the cluster has to recover between the end of all faults and the final operations.
@@ -38,7 +38,7 @@ impl Run<'_> {
             // The rate is 0, so replace the generator's operations with an empty list. The generator still observes the
             // operations of the adversary (a fault that sends its own requests), because the final phase may depend on
             // them.
-            Box::new(Pinned::new(Vec::new(), generator))
+            Box::new(PinnedGenerator::new(Vec::new(), generator))
         });
         let faults_end = start + time_limit.saturating_sub(fault_free_tail);
         let mut cutoff = start + time_limit;

@@ -15,7 +15,7 @@ use crate::edn::parse_json;
 use crate::generator::{Generator, Next, Threads, Turn};
 use crate::history::{Kind, Operation, Process};
 use crate::host::Event;
-use crate::nemesis::action_called;
+use crate::nemesis::action_for_function;
 use crate::net::{EndpointId, Fate, Message, Role, SendError, parse_line};
 use crate::store::{MESSAGES_FILE, RunDirectory};
 use crate::trace::MessageEvent;
@@ -183,11 +183,11 @@ impl Run<'_> {
                         );
                     }
                     let message = Message::new(id, src, receiver, body.into());
-                    self.net.adopt_sent(at, &message, operation);
+                    self.net.restore_send(at, &message, operation);
                     in_flight.insert(id, message);
                 }
                 MessageEvent::Ended { id, fate, .. } => {
-                    self.net.adopt_ended(at, id, fate, in_flight.get(&id));
+                    self.net.restore_fate(at, id, fate, in_flight.get(&id));
                     if fate == Fate::Duplicated {
                         continue;
                     }
@@ -263,7 +263,7 @@ impl Run<'_> {
     /// Applies a recorded fault to the nodes. Network faults need no replay, because the recording shows which messages
     /// arrived.
     fn replay_fault(&mut self, fault: &Operation) -> Result<()> {
-        let Some(action) = action_called(&fault.f) else {
+        let Some(action) = action_for_function(&fault.f) else {
             return Ok(());
         };
         for (name, _) in fault.value.as_map().into_iter().flatten() {
@@ -314,7 +314,7 @@ impl Run<'_> {
         for operation in prefix.operations {
             if let Process::Client(process) = operation.process {
                 self.threads
-                    .continue_as((process % thread_count) as usize, process);
+                    .restore_process((process % thread_count) as usize, process);
                 match operation.kind {
                     Kind::Invoke => {
                         drop(pending_invocations.insert(operation.process, operation.clone()))
@@ -327,7 +327,7 @@ impl Run<'_> {
         // The clients of the recorded run no longer exist, so their pending operations have an unknown outcome.
         for (process, invocation) in pending_invocations {
             if let Process::Client(id) = process {
-                self.threads.abandon((id % thread_count) as usize);
+                self.threads.replace_process((id % thread_count) as usize);
             }
             self.record_entry(Operation {
                 time: prefix.at,
@@ -347,10 +347,10 @@ impl Run<'_> {
         for message in in_flight.into_values() {
             let is_client = |endpoint| self.net.role(endpoint) == Role::Client;
             if !is_client(message.src) && !is_client(message.dest) {
-                self.net.adopt_in_flight(now, message);
+                self.net.restore_in_flight(now, message);
             }
         }
-        self.net.forget_clients();
+        self.net.unregister_clients();
         Ok(())
     }
 

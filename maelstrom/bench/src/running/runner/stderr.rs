@@ -60,7 +60,7 @@ impl Run<'_> {
         } = &mut self.stderr;
         if !is_origin_known {
             return early_lines
-                .extend(lines.filter(|(line, _)| early_quota.admit(line.text.len())));
+                .extend(lines.filter(|(line, _)| early_quota.try_charge(line.text.len())));
         }
         for (line, next_message) in std::mem::take(early_lines).into_iter().chain(lines) {
             match StateUpdate::in_log_line(&line.text) {
@@ -89,7 +89,7 @@ impl Run<'_> {
         } else {
             update.json()
         };
-        if !self.stderr.state_quota.admit(stored_text.len()) {
+        if !self.stderr.state_quota.try_charge(stored_text.len()) {
             self.stderr.omitted_states += 1;
             return;
         }
@@ -111,7 +111,7 @@ impl Run<'_> {
 
     fn record_log_line(&mut self, line: &StderrLine, next_message: u64) {
         let text = cut_off(&line.text, RECORDED_LOG_LINE_CHARS.get() as usize);
-        if !self.stderr.log_quota.admit(text.len()) {
+        if !self.stderr.log_quota.try_charge(text.len()) {
             self.stderr.log.is_truncated = true;
             return;
         }

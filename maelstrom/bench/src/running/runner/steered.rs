@@ -14,8 +14,8 @@ use super::message_control::{LinkPosition, MessageAction, MessageControl};
 use super::workers::Worker;
 use super::{Run, WarningKind};
 use crate::edn::Value;
-use crate::generator::{Generator, Invocation, Retimed};
-use crate::steering::{Command, Given, MessageName, Response, Steering};
+use crate::generator::{Generator, Invocation, TimeScaled};
+use crate::steering::{Command, IssuedCommand, MessageName, Response, Steering};
 use crate::workload::{Phases, Settings, Step};
 
 /// The rate used to create the workload's generator if the configured rate is 0. The generator is then slowed to a
@@ -119,7 +119,10 @@ impl Run<'_> {
     pub(super) fn with_rate_control(&self, generator: Box<dyn Generator>) -> Box<dyn Generator> {
         match self.plan.steering {
             None => generator,
-            Some(_) => Box::new(Retimed::new(generator, self.steering_state.speed.clone())),
+            Some(_) => Box::new(TimeScaled::new(
+                generator,
+                self.steering_state.speed.clone(),
+            )),
         }
     }
 
@@ -130,7 +133,7 @@ impl Run<'_> {
             let Some(steering) = &mut self.plan.steering else {
                 return Ok(None);
             };
-            let Some(Given { command, answer_to }) = steering.next(now) else {
+            let Some(IssuedCommand { command, answer_to }) = steering.next(now) else {
                 return Ok(steering.next_at());
             };
             let command = self.make_replayable(command);
@@ -242,7 +245,7 @@ impl Run<'_> {
         } else {
             Duration::ZERO
         };
-        self.net.set_least_latency(min_latency);
+        self.net.set_min_latency(min_latency);
         if let Some(control) = &mut self.message_control {
             control.set_hold_all(pace == 0.0);
         }

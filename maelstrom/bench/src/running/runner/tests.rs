@@ -283,7 +283,7 @@ fn text_after_message_is_ignored_with_warning() {
             outcome
                 .warnings
                 .iter()
-                .filter(|warning| warning.kind.is_fatal_upstream())
+                .filter(|warning| warning.kind.is_fatal_in_maelstrom())
                 .map(|warning| warning.count)
                 .sum::<u64>()
         ),

@@ -356,7 +356,7 @@ impl WarningKind {
     /// a warning does not solve its challenge.
     pub fn proves_bug(self) -> bool {
         // Maelstrom stops reading a node's output after such a violation, so the run would fail under Maelstrom.
-        let fails_on_maelstrom = self.is_violation() && self.is_fatal_upstream();
+        let fails_on_maelstrom = self.is_violation() && self.is_fatal_in_maelstrom();
         fails_on_maelstrom
             || self.recovery_status() > Some(RecoveryStatus::Slow)
             || matches!(
@@ -392,7 +392,7 @@ impl WarningKind {
 
     /// Returns whether Maelstrom ignores all further output of a node after this kind of problem. A run that is valid
     /// under Eddy would then fail under Maelstrom.
-    pub fn is_fatal_upstream(self) -> bool {
+    pub fn is_fatal_in_maelstrom(self) -> bool {
         matches!(
             self,
             WarningKind::MalformedLine
@@ -400,6 +400,12 @@ impl WarningKind {
                 | WarningKind::UnknownDestination
                 | WarningKind::ReplyToGoneClient
         )
+    }
+
+    /// Deprecated name of [`Self::is_fatal_in_maelstrom`].
+    #[deprecated(since = "0.2.0", note = "renamed to `is_fatal_in_maelstrom`")]
+    pub fn is_fatal_upstream(self) -> bool {
+        self.is_fatal_in_maelstrom()
     }
 
     /// Returns whether this kind is a protocol violation. A late reply to a client that has timed out is not a

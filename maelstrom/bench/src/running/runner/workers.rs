@@ -244,7 +244,7 @@ impl Run<'_> {
         self.record_entry(operation);
         if let Some(client) = client {
             self.audit
-                .record_completion(node, &self.history, self.net.past(client));
+                .record_completion(node, &self.history, self.net.causal_past(client));
         }
         match self.workers[worker_index].probe.take() {
             Some(probe) => self.end_probe_operation(worker_index, probe),

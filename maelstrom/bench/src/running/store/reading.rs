@@ -103,14 +103,14 @@ impl RunDirectory {
     }
 
     /// Returns whether this run was made by Maelstrom rather than Eddy. That is assumed if `test.json` is missing.
-    pub fn is_maelstroms(&self) -> bool {
+    pub fn is_maelstrom_run(&self) -> bool {
         !self.file(RECORD_FILE).is_file()
     }
 
     /// Returns the run's stored warnings. For a Maelstrom run, there is one warning for each logged error that made
     /// Maelstrom ignore a node.
     pub fn warnings(&self) -> Vec<Warning> {
-        if self.is_maelstroms() {
+        if self.is_maelstrom_run() {
             return upstream::warnings(&self.file(MAELSTROM_LOG_FILE));
         }
         let results = self.results_json().unwrap_or_default();
@@ -160,7 +160,7 @@ impl RunDirectory {
     /// Returns whether the history is incomplete, because the run was interrupted, has aborted, or is still running. A
     /// Maelstrom history counts as incomplete only if the run aborted, because Maelstrom does not write its history
     /// until the last operation has completed. See also [`operation_count`](RunDirectory::operation_count).
-    pub fn is_cut_off(&self) -> bool {
+    pub fn is_history_truncated(&self) -> bool {
         if !self.file(RECORD_FILE).is_file() {
             return matches!(self.state(), RunState::Aborted(_));
         }

@@ -123,19 +123,22 @@ fn unchecked_run_stores_unknown_verdict_with_reason() {
 #[test]
 fn history_is_truncated_unless_run_completed() {
     let (_temp_dir, mut run) = temp_run_directory();
-    assert!(!run.is_cut_off(), "a Maelstrom history is complete");
+    assert!(
+        !run.is_history_truncated(),
+        "a Maelstrom history is complete"
+    );
     run.begin(&echo_record()).unwrap();
-    assert!(run.is_cut_off(), "the run is still in progress");
+    assert!(run.is_history_truncated(), "the run is still in progress");
     let path = run.path().to_owned();
     drop(run);
     let run = RunDirectory::open(&path);
-    assert!(run.is_cut_off(), "killed in the middle");
+    assert!(run.is_history_truncated(), "killed in the middle");
     run.write_history(&history(ECHO_HISTORY));
-    assert!(!run.is_cut_off(), "killed during the analysis");
+    assert!(!run.is_history_truncated(), "killed during the analysis");
     for is_interrupted in [true, false] {
         run.write_unchecked(&echo_record(), is_interrupted, "nobody waited")
             .unwrap();
-        assert_eq!(run.is_cut_off(), is_interrupted);
+        assert_eq!(run.is_history_truncated(), is_interrupted);
     }
 }
 
@@ -327,7 +330,7 @@ fn history_is_truncated_if_disk_was_full() {
     for name in ["history.txt", "results.edn", "results.json"] {
         fs::write(run.file(name), "").unwrap();
     }
-    assert!(run.is_cut_off());
+    assert!(run.is_history_truncated());
 }
 
 #[test]
@@ -340,7 +343,7 @@ fn maelstrom_history_is_truncated_if_a_node_crashed() {
         MAELSTROM_LOG_START.to_owned() + crash,
     )
     .unwrap();
-    assert!(run.is_cut_off());
+    assert!(run.is_history_truncated());
 }
 
 #[test]

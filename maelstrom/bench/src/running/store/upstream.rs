@@ -107,7 +107,7 @@ impl RunDirectory {
     /// Returns the reason why Maelstrom aborted this run or could not check it. Returns `None` if neither happened, or
     /// if this is an Eddy run.
     pub fn maelstrom_failure(&self) -> Option<MaelstromFailure> {
-        if !self.is_maelstroms() {
+        if !self.is_maelstrom_run() {
             return None;
         }
         if let Some(results) = self.results_edn() {

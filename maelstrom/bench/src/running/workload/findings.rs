@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::chart::Chart;
-use crate::check::findings::{Example, Findings, place, to_edn};
+use crate::check::findings::{Example, Findings, cite_without_process, to_edn};
 use crate::check::{Contradiction, Figure, Finding, Verdict};
 use crate::edn::Value;
 use crate::history::{Kind, Operation};
@@ -79,7 +79,7 @@ pub(super) fn unanswered_requests<'a>(
 
 /// Returns an example that cites one operation. Appends the operation's position in the history to `text`.
 pub(super) fn example_at(operation: &Operation, text: &str) -> Example {
-    let text = format!("{text} ({})", place(operation));
+    let text = format!("{text} ({})", cite_without_process(operation));
     Example::new(text, [operation.index])
 }
 

@@ -13,7 +13,7 @@ use std::panic::resume_unwind;
 use anyhow::{Context, Result};
 
 use super::{Reduction, Run, tally};
-use crate::panics::quietly;
+use crate::panics::catch_panic_quietly;
 
 /// A call of a closure, one of whose runs is to be reduced.
 #[derive(Default)]
@@ -55,7 +55,7 @@ pub(super) fn replay(scenario: &dyn Fn(), reduction: &Reduction) -> Result<Run> 
         ..Call::default()
     }));
     // Ignore the panic, which is how `intercept` leaves the closure.
-    let _ = quietly(scenario);
+    let _ = catch_panic_quietly(scenario);
     tally::take_record();
     CALL.take()
         .and_then(|call| call.reduced_run)

@@ -66,7 +66,10 @@ impl Witnesses {
                 {
                     let preceding_writes = writes.iter().rev().take(context_size).copied();
                     for (position, invocation) in preceding_writes.chain([(position, invocation)]) {
-                        operation_set.insert(position, PinnedOperation::of(invocation, threads));
+                        operation_set.insert(
+                            position,
+                            PinnedOperation::from_invocation(invocation, threads),
+                        );
                     }
                 }
             }
@@ -79,7 +82,7 @@ impl Witnesses {
             // Number the faults by the history entry that starts them, because a fault that affects several nodes has
             // one interval per node.
             let starts: BTreeSet<usize> = faults.iter().map(|fault| fault.index).collect();
-            let active_faults = faults.iter().filter(|fault| fault.is_between(from, to));
+            let active_faults = faults.iter().filter(|fault| fault.overlaps(from, to));
             witnesses.faults = active_faults
                 .map(|fault| (starts.range(..fault.index).count(), fault.from..=fault.to))
                 .collect();
@@ -119,7 +122,7 @@ impl Witnesses {
             })
         });
         let shift_away_from_fault = |operation: &PinnedOperation| match last_fault {
-            Some((_, interval)) => operation.away_from(interval, FAULT_MARGIN),
+            Some((_, interval)) => operation.shifted_away_from(interval, FAULT_MARGIN),
             None => operation.clone(),
         };
         let retries = first_attempts

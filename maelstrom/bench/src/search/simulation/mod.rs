@@ -87,7 +87,7 @@ pub use {
     reduction::Reduction,
     same_failure::is_same_failure,
     shard::{Shard, ShardResult},
-    shrink::{Shrunk, shrink_beside, shrink_budget, shrink_replays},
+    shrink::{Shrunk, shrink_budget, shrink_replays, shrink_with_reference},
 };
 
 use crate::host::{Host, NodeFactory, SimulatedHost};
@@ -411,9 +411,9 @@ impl<L> Builder<L> {
 
     /// Executes the run with `count` nodes on an asynchronous host (see [`Host::poll_wait`]), and checks it.
     #[doc(hidden)]
-    pub async fn run_elsewhere<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
+    pub async fn run_on_async_host<H: Host>(self, count: usize, host: &mut H, load: Load) -> Run {
         let (plan, check_outcome) = self.node_count(count).into_plan(load);
-        let outcome = runner::run_on(plan, host, &mut NoopObserver).await;
+        let outcome = runner::run_async(plan, host, &mut NoopObserver).await;
         check_outcome(outcome, host.now())
     }
 

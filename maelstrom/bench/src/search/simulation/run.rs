@@ -109,7 +109,7 @@ impl Run {
     ///
     /// Returns an error if the run aborted with a fatal failure.
     #[doc(hidden)]
-    pub fn unless_failure(
+    pub fn error_if_fatal(
         mut self,
         is_fatal: impl FnOnce(&anyhow::Error) -> bool,
     ) -> anyhow::Result<Run> {

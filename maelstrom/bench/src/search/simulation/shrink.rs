@@ -101,7 +101,7 @@ pub(super) fn shrink_and_report(
 /// assert_eq!(story(&smallest).len(), 1);
 /// ```
 pub fn shrink(budget: u64, simulate: impl Fn() -> Run) -> Option<Run> {
-    let [smallest_run, _] = shrink_beside(budget, &simulate, &simulate)?;
+    let [smallest_run, _] = shrink_with_reference(budget, &simulate, &simulate)?;
     Some(smallest_run)
 }
 
@@ -109,7 +109,7 @@ pub fn shrink(budget: u64, simulate: impl Fn() -> Run) -> Option<Run> {
 /// implementation. Returns the smallest run of `simulate`, followed by the reduced run of `simulate_other`. Callers use
 /// this function to check that correct nodes still pass the reduced test.
 #[doc(hidden)]
-pub fn shrink_beside(
+pub fn shrink_with_reference(
     budget: u64,
     simulate: impl Fn() -> Run,
     simulate_other: impl Fn() -> Run,

@@ -50,10 +50,13 @@ impl RecordedAttack {
             .map(|invocation| history.completion(invocation).unwrap_or(invocation).time)
             .max()
             .unwrap_or(history.end());
-        let earlier_moves = moves.made.iter().filter(|(_, time)| **time <= failure_time);
+        let earlier_moves = moves
+            .first_move_times
+            .iter()
+            .filter(|(_, time)| **time <= failure_time);
         Some(RecordedAttack {
             failure_round: earlier_moves.map(|(id, _)| id.round()).max()?,
-            moves: moves.made.keys().copied().collect(),
+            moves: moves.first_move_times.keys().copied().collect(),
             witnesses: invocations
                 .filter_map(|invocation| moves.operations.get(&invocation.index).copied())
                 .collect(),
@@ -127,7 +130,7 @@ impl RecordedAttack {
 
     fn optional_moves(&self) -> impl Iterator<Item = MoveId> {
         let moves = self.moves.iter().copied();
-        moves.filter(|id| !id.is(Move::Round) && !self.witnesses.contains(id))
+        moves.filter(|id| !id.has_kind(Move::Round) && !self.witnesses.contains(id))
     }
 
     /// Samples a group of optional moves to remove together. The group is a single move, all moves of one kind, or a
@@ -139,7 +142,7 @@ impl RecordedAttack {
         let grouping = rng.random_range(0..3);
         let is_in_group = |id: &MoveId| match grouping {
             0 => *id == chosen_move,
-            1 => id.has_kind_of(chosen_move),
+            1 => id.has_same_kind_as(chosen_move),
             _ => {
                 *id == chosen_move
                     || id.round() == chosen_move.round() && self.request_moves.contains(id)

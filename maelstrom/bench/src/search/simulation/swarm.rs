@@ -151,7 +151,7 @@ impl Swarm {
     }
 
     /// Samples a configuration from a seed.
-    pub fn draw(&self, seed: Seed) -> Configuration {
+    pub fn sample(&self, seed: Seed) -> Configuration {
         let mut rng = seed.stream("configuration");
         let nodes = rng.random_range(self.nodes.clone());
         let clients_per_node = rng.random_range(self.clients_per_node.clone());
@@ -183,6 +183,12 @@ impl Swarm {
         } else {
             configuration
         }
+    }
+
+    /// Deprecated name of [`Self::sample`].
+    #[deprecated(since = "0.2.0", note = "renamed to `sample`")]
+    pub fn draw(&self, seed: Seed) -> Configuration {
+        self.sample(seed)
     }
 
     /// Adds the adversary to a configuration, and removes the fault kinds that the adversary injects itself.
@@ -226,7 +232,7 @@ impl Swarm {
     pub fn for_each(&self, seeds: u64, scenario: impl Fn(&Configuration) + Sync) {
         let sample_counts: Mutex<BTreeMap<FaultKind, usize>> = Mutex::default();
         let totals = for_seeds(seeds, |seed| {
-            let configuration = self.draw(seed);
+            let configuration = self.sample(seed);
             let mut counts = sample_counts.lock().expect("counting does not panic");
             for fault in &configuration.faults {
                 *counts.entry(fault.kind).or_default() += 1;
@@ -253,7 +259,7 @@ impl Swarm {
         for_seeds(seeds, |seed| {
             let configuration = Configuration {
                 records_all_messages: true,
-                ..self.draw(seed)
+                ..self.sample(seed)
             };
             let first_run = run(&configuration);
             assert!(
@@ -357,7 +363,7 @@ mod tests {
     use crate::workload::GSet;
 
     fn fault_descriptions(swarm: &Swarm, seed: u64) -> Vec<String> {
-        let config = swarm.draw(Seed(seed));
+        let config = swarm.sample(Seed(seed));
         config
             .schedules()
             .map(|schedule| schedule.to_string())
@@ -369,7 +375,7 @@ mod tests {
         let swarm = Swarm::of(GSet);
         let mut sample_counts: BTreeMap<FaultKind, usize> = BTreeMap::new();
         for seed in 0..400 {
-            for fault in swarm.draw(Seed(seed)).faults {
+            for fault in swarm.sample(Seed(seed)).faults {
                 *sample_counts.entry(fault.kind).or_default() += 1;
             }
         }
@@ -401,7 +407,7 @@ mod tests {
             .latency_up_to(ms(50));
         let mut sizes = std::collections::BTreeSet::new();
         for seed in 0..100 {
-            let config = swarm.draw(Seed(seed));
+            let config = swarm.sample(Seed(seed));
             sizes.insert(config.nodes);
             assert!(config.latency.mean() <= ms(50));
             assert!((20.0..=30.0).contains(&config.load.settings.rate));

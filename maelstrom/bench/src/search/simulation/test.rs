@@ -93,7 +93,7 @@ impl Test {
 
     /// Returns the workload and its resolved settings.
     #[doc(hidden)]
-    pub fn setting(&self) -> (AnyWorkload, Settings) {
+    pub fn workload_and_settings(&self) -> (AnyWorkload, Settings) {
         (self.load.workload.clone(), self.settings(&self.load))
     }
 
@@ -103,7 +103,7 @@ impl Test {
     ///
     /// Returns an error if the test has no simulated nodes, or if the workload cannot run with these settings.
     #[doc(hidden)]
-    pub fn watched(self) -> Result<Run> {
+    pub fn run_and_record(self) -> Result<Run> {
         ensure!(
             self.program.is_none(),
             "only simulated nodes can be watched here: call simulated"

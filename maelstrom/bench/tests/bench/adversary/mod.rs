@@ -24,7 +24,7 @@ fn run_with_adversary(seed: u64, flaw: Option<Flaw>) -> Run {
         .time_limit(secs(12), secs(0))
         .without(&FaultKind::ALL)
         .adversary(1.0);
-    let config = swarm.draw(Seed(seed));
+    let config = swarm.sample(Seed(seed));
     config
         .simulation()
         .nodes(config.nodes, move |_: &Context| Raft::new(flaw))

@@ -212,7 +212,7 @@ fn describe_split_brain<'a>(
     }
     let from = a_first.time.max(b_first.time);
     let mut faults = records.faults.iter();
-    let partition = faults.rfind(|fault| fault.separates(&a, &b) && fault.is_between(from, from));
+    let partition = faults.rfind(|fault| fault.separates(&a, &b) && fault.overlaps(from, from));
     if let Some(partition) = partition {
         draft.add_fault(partition, Some([&a, &b]));
     }

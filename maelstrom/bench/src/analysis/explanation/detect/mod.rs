@@ -166,7 +166,7 @@ fn replay_candidates(
     let faults: Vec<Cause> = (0..records.faults.len())
         .filter(|&fault| {
             records.faults.len() <= REPLAY_CANDIDATES_MAX
-                || records.faults[fault].is_between(from, to)
+                || records.faults[fault].overlaps(from, to)
         })
         .map(|fault| Cause::RequiresFault { fault })
         .collect();

@@ -95,7 +95,7 @@ pub(super) fn detect_split_brain(
         fault.separates(&executions[0].node, &executions[1].node)
             && executions
                 .iter()
-                .all(|execution| fault.is_between(execution.replied_at, execution.replied_at))
+                .all(|execution| fault.overlaps(execution.replied_at, execution.replied_at))
     })?;
     Some(Cause::SplitBrain {
         partition,

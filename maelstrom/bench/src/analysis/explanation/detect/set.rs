@@ -40,7 +40,7 @@ pub(super) fn explains_reads(records: &Records<'_>, fields: &ValueFields<'_>) ->
             )
         })
         .collect();
-    fields.are_known()
+    fields.can_prove_absence()
         && fields.traced_values().all(|value| {
             fields.spread(value).is_none_or(|spread| {
                 read_elements
@@ -64,15 +64,15 @@ pub(super) fn find_cause(
             records,
             missing,
             &set_reads,
-            spread.way_to(node)?.into(),
+            spread.path_to(node)?.into(),
             to_history_time(receipt.at_us),
         ));
     }
-    let attempts = spread.missing_to(node);
+    let attempts = spread.undelivered_to(node);
     match attempts.last() {
         Some(&last) => {
             let path = spread
-                .way_to(records.table.rows[last].src)
+                .path_to(records.table.rows[last].src)
                 .unwrap_or_default()
                 .into();
             Some(Cause::NeverResent { path, attempts })
@@ -162,7 +162,7 @@ fn find_non_forwarding_neighbor(
         Some(Cause::NotForwarded {
             is_only_in_topology: !has_exchanged_messages,
             path: spread
-                .way_to(neighbor)
+                .path_to(neighbor)
                 .filter(|_| has_exchanged_messages || is_adjacent)?
                 .into(),
             neighbor: holder.node.clone(),

@@ -152,10 +152,15 @@ pub(super) fn render_overwrote_after_restart(
         add_access(draft, new, Tone::Wrong),
     );
     draft.add_fault(&draft.records.faults[kill], Some([new.node; 2]));
-    let (before, after) = (old.value_or("count"), new.value_or("a lower count"));
+    let old_count = match &old.value {
+        Some(value) => format!("count of {value}"),
+        None => "count".to_owned(),
+    };
     format!(
-        "after a restart, {} overwrote its own count of {before} with {after} in {}",
-        new.node, new.service
+        "after a restart, {} overwrote its own {old_count} with {} in {}",
+        new.node,
+        new.value_or("a lower count"),
+        new.service
     )
 }
 

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 
 use super::traces::TraceDetector;
 use crate::limits::NODE_LOG_BYTES;
-use crate::text::{cut_off, repeats_message};
+use crate::text::{cut_off, is_message_echo};
 use crate::trace::StateUpdate;
 
 /// The number of characters kept from each recent line.
@@ -71,7 +71,7 @@ impl NodeLog {
     /// Appends lines until the log is full, and counts the bytes that do not fit.
     pub(super) fn append(&mut self, lines: &[String]) {
         let is_log_text =
-            |line: &&String| StateUpdate::in_log_line(line).is_none() && !repeats_message(line);
+            |line: &&String| StateUpdate::in_log_line(line).is_none() && !is_message_echo(line);
         append_recent_lines(&mut self.recent_lines, lines.iter().filter(is_log_text));
         lines.iter().for_each(|line| self.traces.scan_line(line));
         let mut accepted_count = 0;

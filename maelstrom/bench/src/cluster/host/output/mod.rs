@@ -23,7 +23,7 @@ use crate::stderr::eprint_line;
 use crate::text::cut_off;
 use lines::LineBuffer;
 use log::{NodeLog, append_recent_lines};
-pub(crate) use report::cause_in_log;
+pub(crate) use report::crash_cause_from_log;
 
 /// The number of characters of an overlong line that are quoted in the error message.
 const EXCERPT_CHARS: usize = 60;
@@ -226,7 +226,7 @@ impl Outputs {
             if self.echoes_stderr {
                 eprint_line(format_args!("{name}: {line}"));
             }
-            if self.pending_stderr_quota.admit(line.len()) {
+            if self.pending_stderr_quota.try_charge(line.len()) {
                 let text = line.clone();
                 self.pending_stderr.push(StderrLine { node, at, text });
             }

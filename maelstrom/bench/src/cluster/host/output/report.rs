@@ -45,7 +45,7 @@ pub(super) fn exit_report(output: &NodeOutput, status: ExitStatus, hint: Option<
 }
 
 /// Infers the likely cause of a crash from a node's stderr, and returns it as a sentence.
-pub(crate) fn cause_in_log(log: &str) -> Option<String> {
+pub(crate) fn crash_cause_from_log(log: &str) -> Option<String> {
     let mut traces = TraceDetector::default();
     log.lines().for_each(|line| traces.scan_line(line));
     likely_cause(&traces)

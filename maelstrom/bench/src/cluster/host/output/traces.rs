@@ -1,7 +1,7 @@
 //! Detects stack traces on a node's stderr. A trace may be the only sign of an error, because a node can keep running
 //! after an exception.
 
-use crate::text::{first_chars, repeats_message};
+use crate::text::{first_chars, is_message_echo};
 
 /// The maximum number of characters kept from a line.
 const MAX_LINE_CHARS: usize = 200;
@@ -68,7 +68,7 @@ impl TraceDetector {
             self.is_in_stack = false;
         }
         let is_state = line.starts_with("state {") || line.starts_with("state += {");
-        if !is_indented && !line.is_empty() && !is_state && !repeats_message(line) {
+        if !is_indented && !line.is_empty() && !is_state && !is_message_echo(line) {
             self.last_unindented_line = truncate_line(line);
         }
     }

@@ -212,7 +212,7 @@ impl ProcessHost {
         // Wake up often enough to notice a process that exited but left its pipes open.
         let max_wait = EXIT_CHECK_INTERVAL * 10;
         let timeout = until.map_or(max_wait, |until| {
-            let until = self.clock.time_of(until);
+            let until = self.clock.base_time_at(until);
             until.saturating_sub(self.origin.elapsed()).min(max_wait)
         });
         let timeout = Timespec {

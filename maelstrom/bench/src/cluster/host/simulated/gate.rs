@@ -89,7 +89,7 @@ impl<F: Future> Future for GatedFuture<F> {
             return Poll::Pending;
         }
         self.heartbeat.begin_poll(self.node);
-        let (output, panic) = panics::first_during(|| self.inner.as_mut().poll(cx));
+        let (output, panic) = panics::capture_first_panic(|| self.inner.as_mut().poll(cx));
         self.heartbeat.end_poll();
         if let Some(panic) = panic {
             self.panic.get_or_init(|| (self.node, panic));

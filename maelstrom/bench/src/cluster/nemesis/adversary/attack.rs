@@ -20,7 +20,7 @@ use super::traffic::{Observation, TrafficAnalyzer};
 use super::{Adversary, Move, MoveId, Moves};
 use crate::edn::Value;
 use crate::nemesis::partition::Blocked;
-use crate::nemesis::{FaultContext, FaultRecord, Loss, crash};
+use crate::nemesis::{FaultContext, FaultRecord, Loss, kill_and_restart};
 use crate::net::{FaultId, Message};
 use crate::seed::{ChaCha8Rng, Seed};
 
@@ -156,7 +156,7 @@ impl Attack {
     }
 
     /// Observes a message between two nodes.
-    pub fn sent(&mut self, now: Duration, message: &Message) {
+    pub fn on_message_sent(&mut self, now: Duration, message: &Message) {
         self.now = now;
         let (from, observation) = (message.src.index(), self.traffic.observe(now, message));
         if observation == Observation::Candidacy && self.round.has_late_messages_at_candidacy {
@@ -195,7 +195,7 @@ impl Attack {
     }
 
     /// Records that one of the adversary's writes was acknowledged.
-    pub fn acknowledged(&mut self, now: Duration, request: Request) {
+    pub fn on_write_acknowledged(&mut self, now: Duration, request: Request) {
         self.now = now;
         self.schedule(Duration::ZERO, Task::Acknowledged(request));
     }
@@ -207,7 +207,7 @@ impl Attack {
 
     /// Runs the earliest task and returns its records. Call [`take_requests`](Attack::take_requests) afterward to
     /// collect its requests.
-    pub fn act(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
+    pub fn run_next_task(&mut self, now: Duration, cx: &mut FaultContext<'_>) -> Vec<FaultRecord> {
         self.now = now;
         let round = self.round.number;
         match self.tasks.pop_first().map(|(_, task)| task) {
@@ -349,7 +349,10 @@ impl Attack {
             return;
         }
         self.probes.stop();
-        let end_delay = self.round.end_delay.filter(|_| self.try_move(Move::Linger));
+        let end_delay = self
+            .round
+            .end_delay
+            .filter(|_| self.try_move(Move::EndDelay));
         let delay = self.failover_multiple(end_delay.unwrap_or(0.0));
         self.schedule(delay, Task::EndRound(self.round.number));
     }
@@ -372,7 +375,7 @@ impl Attack {
         );
         self.record_description("crash", text);
         for &node in nodes {
-            self.records.extend(crash(node, cx));
+            self.records.extend(kill_and_restart(node, cx));
         }
     }
 

@@ -20,9 +20,9 @@ pub(crate) enum Move {
     /// Writes that begin at the start of the round instead of after a new leader has taken over.
     EarlyWrites,
     /// A read of the most recently acknowledged key, sent with each write.
-    Audit,
+    ReadAcknowledgedKey,
     /// A read of another key, sent with each write.
-    Read,
+    ReadOtherKey,
     /// A read of each acknowledged write on the isolated nodes.
     ReadBack,
     /// A period in which all messages are held back.
@@ -36,7 +36,7 @@ pub(crate) enum Move {
     /// Late delivery of dropped messages when a node starts an election.
     LateAtCandidacy,
     /// A delay between the event that ends the round and the start of the next round.
-    Linger,
+    EndDelay,
     /// A kill and immediate restart of one or all nodes.
     Kill,
     /// One request of the burst, a series of requests to the victim at the start of the round. The field is the
@@ -53,15 +53,15 @@ impl MoveId {
         let offset = match kind {
             Move::Round => 0,
             Move::EarlyWrites => 1,
-            Move::Audit => 2,
-            Move::Read => 3,
+            Move::ReadAcknowledgedKey => 2,
+            Move::ReadOtherKey => 3,
             Move::ReadBack => 4,
             Move::Stall => 5,
             Move::Loss => 6,
             Move::LateAtStart => 7,
             Move::LateAtTakeover => 8,
             Move::LateAtCandidacy => 9,
-            Move::Linger => 10,
+            Move::EndDelay => 10,
             Move::Kill => 11,
             Move::Burst(position) => 12 + position,
         };
@@ -75,11 +75,11 @@ impl MoveId {
     }
 
     /// Returns whether the move is of this kind, in any round.
-    pub(crate) fn is(self, kind: Move) -> bool {
-        self.has_kind_of(MoveId::new(0, kind))
+    pub(crate) fn has_kind(self, kind: Move) -> bool {
+        self.has_same_kind_as(MoveId::new(0, kind))
     }
 
-    pub(crate) fn has_kind_of(self, other: MoveId) -> bool {
+    pub(crate) fn has_same_kind_as(self, other: MoveId) -> bool {
         self.0 % IDS_PER_ROUND == other.0 % IDS_PER_ROUND
     }
 }
@@ -90,7 +90,7 @@ pub struct Moves {
     /// The IDs of the moves that shrinking has not removed.
     kept: Kept,
     /// The time at which each move was first made.
-    pub(crate) made: BTreeMap<MoveId, Duration>,
+    pub(crate) first_move_times: BTreeMap<MoveId, Duration>,
     /// The move that caused each request, keyed by the index of its invocation in the history.
     pub(crate) operations: BTreeMap<usize, MoveId>,
 }
@@ -107,7 +107,7 @@ impl Moves {
     pub(super) fn try_record(&mut self, id: MoveId, now: Duration) -> bool {
         let is_kept = self.kept.contains(id.0);
         if is_kept {
-            self.made.entry(id).or_insert(now);
+            self.first_move_times.entry(id).or_insert(now);
         }
         is_kept
     }
@@ -119,7 +119,7 @@ impl Moves {
             Kept::Only(ids) => ids
                 .iter()
                 .map(|id| MoveId(*id))
-                .find(|id| id.round() > round && id.is(Move::Round))
+                .find(|id| id.round() > round && id.has_kind(Move::Round))
                 .map(MoveId::round),
         }
     }

@@ -56,7 +56,7 @@ pub enum Record {
 
 impl Record {
     /// Returns the record's kind, as it appears in results and reports, and its index or ID.
-    pub(crate) fn named(self) -> (&'static str, u64) {
+    pub(crate) fn kind_and_id(self) -> (&'static str, u64) {
         match self {
             Record::Operation(index) => ("operation", index as u64),
             Record::Message(id) => ("message", id),
@@ -161,7 +161,7 @@ impl Event {
             "place": self.place,
             "text": self.text,
         });
-        let (name, number) = self.record.named();
+        let (name, number) = self.record.kind_and_id();
         json[name] = number.into();
         json
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use super::{Finding, WarningKind, format_seconds, short_excerpt};
-use crate::trace::LEADING;
+use crate::trace::LEADER_ROLES;
 
 /// A log entry that a node reported as committed.
 #[derive(Clone)]
@@ -49,7 +49,7 @@ impl ConsensusCheck {
         let term = state["term"].as_u64();
         let is_leader = state["role"]
             .as_str()
-            .is_some_and(|role| LEADING.contains(&role));
+            .is_some_and(|role| LEADER_ROLES.contains(&role));
         if let Some(term) = term.filter(|_| is_leader) {
             let leaders = self.leaders.entry(term).or_default();
             if leaders.iter().all(|(leader, _)| *leader != node) {

@@ -203,7 +203,7 @@ impl OffsetCheck {
         faults: &[FaultInterval],
     ) -> impl Iterator<Item = Finding> {
         let is_explained_by_fault = move |Regression { commit, at, .. }: &Regression| {
-            let overlaps = |fault: &FaultInterval| fault.is_between(commit.requested_at, *at);
+            let overlaps = |fault: &FaultInterval| fault.overlaps(commit.requested_at, *at);
             nodes.len() > 1 && faults.iter().any(overlaps)
         };
         let regressions = self.regressions.iter();

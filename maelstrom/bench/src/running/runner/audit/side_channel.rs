@@ -106,7 +106,7 @@ impl SideChannelCheck {
         // Keep only the first write on each node. A causal past that includes a later write also includes the first.
         if writers
             .iter()
-            .all(|writer| writer.entry() != request.entry())
+            .all(|writer| writer.entry_index() != request.entry_index())
         {
             writers.push(request);
         }
@@ -189,7 +189,7 @@ impl SideChannelCheck {
             node,
             operation: read.index,
         };
-        if !self.checked_entries.insert(reader.entry()) {
+        if !self.checked_entries.insert(reader.entry_index()) {
             return None;
         }
         let (mut correct_sums, mut explainable_sums) = (0..=0, 0..=0);

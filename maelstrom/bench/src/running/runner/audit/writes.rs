@@ -212,7 +212,7 @@ fn had_time_to_propagate(
     let was_killed = || {
         run.faults
             .iter()
-            .any(|fault| fault.name == "kill" && fault.is_between(written_at, read_at))
+            .any(|fault| fault.name == "kill" && fault.overlaps(written_at, read_at))
     };
     // An `age` of zero means a read on the writing node. That needs no replication, so only a kill can hide the write.
     is_long_enough(written_at, read_at)

@@ -249,7 +249,7 @@ impl ConvergenceCheck<'_, '_> {
 
     async fn inject_lag(&mut self) -> Result<()> {
         let (started_at, first_key) = (self.run.now(), self.ledger.next_key());
-        self.run.net.set_lag(LAG);
+        self.run.net.set_extra_latency(LAG);
         for _ in 0..LAG_WRITE_COUNT {
             let mut wait = self
                 .begin_wait(self.stall_timeout)
@@ -261,7 +261,7 @@ impl ConvergenceCheck<'_, '_> {
         self.run
             .idle_until(self.run.now() + LAG_RETRY_GRACE_PERIOD)
             .await?;
-        self.run.net.set_lag(Duration::ZERO);
+        self.run.net.set_extra_latency(Duration::ZERO);
 
         let (now, description) = (self.run.now(), Outage::Lag.describe(&[]));
         let fault_counts = self.run.net.faults().borrow().counts();

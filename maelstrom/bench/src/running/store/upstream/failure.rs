@@ -161,7 +161,9 @@ impl<'a> Crash<'a> {
             "Node {} crashed with exit status {}.",
             self.node, self.status
         );
-        text.extend(cause_in_log(log.unwrap_or(self.stderr)).map(|cause| format!(" {cause}")));
+        text.extend(
+            crash_cause_from_log(log.unwrap_or(self.stderr)).map(|cause| format!(" {cause}")),
+        );
         if self.stderr.is_empty() {
             text += "\nIt wrote nothing to stderr.";
         } else {
@@ -173,11 +175,11 @@ impl<'a> Crash<'a> {
 }
 
 #[cfg(unix)]
-use crate::host::cause_in_log;
+use crate::host::crash_cause_from_log;
 
 /// A stub for WebAssembly, where runs are not stored.
 #[cfg(not(unix))]
-fn cause_in_log(_: &str) -> Option<String> {
+fn crash_cause_from_log(_: &str) -> Option<String> {
     None
 }
 

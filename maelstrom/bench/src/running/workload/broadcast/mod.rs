@@ -81,7 +81,7 @@ impl Workload for Broadcast {
 
     fn set_up(&self, settings: &Settings, _: &str) -> Option<SetUp> {
         let topology: Topology = settings.options.get("topology");
-        let neighbors = topology.neighbours(&settings.nodes);
+        let neighbors = topology.neighbors(&settings.nodes);
         Some(SetUp {
             request: json!({ "type": "topology", "topology": neighbors }),
             reply_type: "topology_ok".into(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-/// A network topology; see [`Topology::neighbours`].
+/// A network topology; see [`Topology::neighbors`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Topology {
     /// A chain.
@@ -23,7 +23,7 @@ impl Topology {
     pub const NAMES: [&str; 7] = ["line", "grid", "tree", "tree2", "tree3", "tree4", "total"];
 
     /// Returns the neighbors of each node, in the same order as Maelstrom lists them.
-    pub fn neighbours(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
+    pub fn neighbors(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
         let node_count = nodes.len();
         if self == Topology::Line && node_count < 2 {
             return BTreeMap::new();
@@ -66,6 +66,12 @@ impl Topology {
             .map(|(index, node)| (node.clone(), neighbor_names(index)))
             .collect()
     }
+
+    /// Deprecated name of [`Self::neighbors`].
+    #[deprecated(since = "0.2.0", note = "renamed to `neighbors`")]
+    pub fn neighbours(self, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
+        self.neighbors(nodes)
+    }
 }
 
 impl FromStr for Topology {
@@ -103,7 +109,7 @@ mod tests {
     fn neighbors_of(topology: Topology, node_count: usize, node: usize) -> Vec<String> {
         let nodes: Vec<String> = (0..node_count).map(|index| format!("n{index}")).collect();
         topology
-            .neighbours(&nodes)
+            .neighbors(&nodes)
             .remove(&nodes[node])
             .unwrap_or_default()
     }

@@ -10,7 +10,7 @@ use super::trace::{Strategy, Trace};
 use super::{CheckResult, Order, Scope};
 use crate::edn::json_text;
 use crate::history::{Kind, Operation, Process};
-use crate::panics::{self, quietly};
+use crate::panics::{self, catch_panic_quietly};
 use crate::service;
 use crate::simulation::delta_debug::{TestOutcome, delta_debug};
 use crate::simulation::scenario::{Failure, Scenario};
@@ -111,7 +111,7 @@ pub(super) fn shrink_schedule(
 
 /// Runs the scenario with one schedule. Returns the failure if the scenario panics.
 fn try_schedule(order: &Order, scenario: &impl Fn(&Order)) -> Option<FailedAttempt> {
-    let outcome = quietly(|| scenario(order));
+    let outcome = catch_panic_quietly(|| scenario(order));
     crate::simulation::tally::take_record();
     let steps = order.0.trace.borrow().as_ref().map(Trace::steps)?;
     let check_result = order.0.check_result.take()?;

@@ -84,7 +84,7 @@ impl<'t> Scanner<'t> {
     /// fences that were copied from a README or a chat. Returns the first byte after the skipped
     /// text, or `None` at the end of the text.
     pub fn skip_to_next_entry(&mut self) -> Result<Option<u8>, ParseError> {
-        while let Some(byte) = self.reader.next_token()? {
+        while let Some(byte) = self.reader.skip_to_token()? {
             if byte == b'{' {
                 return Ok(Some(byte));
             }
@@ -191,9 +191,9 @@ impl<'t> Scanner<'t> {
     /// If the field's value is a list of entries, advances into the list and returns `true`.
     fn try_enter_list(&mut self, field: Field) -> Result<bool, ParseError> {
         let saved_position = self.reader.position;
-        if matches!(self.reader.next_token()?, Some(b'[' | b'(')) {
+        if matches!(self.reader.skip_to_token()?, Some(b'[' | b'(')) {
             self.reader.position.byte_offset += 1;
-            while self.reader.next_token()? == Some(b'#') {
+            while self.reader.skip_to_token()? == Some(b'#') {
                 self.reader.read_token();
             }
             if self.reader.peek() == Some(b'{') && self.is_entry(field == Field::Other)? {
@@ -243,7 +243,7 @@ impl<'t> Scanner<'t> {
         field_index: usize,
     ) -> Result<Option<FieldName>, ParseError> {
         let (rest, line) = (self.reader.rest(), self.reader.position.line);
-        if matches!(self.reader.next_token()?, None | Some(b'}')) {
+        if matches!(self.reader.skip_to_token()?, None | Some(b'}')) {
             return Ok(None);
         }
         let value = self.reader.read_value(cells)?;

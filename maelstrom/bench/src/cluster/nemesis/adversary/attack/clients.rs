@@ -73,9 +73,14 @@ impl Attack {
             .expect("only a minority is isolated");
         let acknowledged_key = self.probes.last_acknowledged_key;
         if let Some(key) = acknowledged_key {
-            self.schedule_request(Duration::ZERO, Move::Audit, node, Access::Read(key));
+            self.schedule_request(
+                Duration::ZERO,
+                Move::ReadAcknowledgedKey,
+                node,
+                Access::Read(key),
+            );
             let other_read = Access::Read(self.round.read_key);
-            self.schedule_request(Duration::ZERO, Move::Read, node, other_read);
+            self.schedule_request(Duration::ZERO, Move::ReadOtherKey, node, other_read);
         }
         // Do not overwrite the last acknowledged key until a read has shown whether its value was lost.
         let key = acknowledged_key.map_or(0, |key| (key + 1) % SHARED_KEY_COUNT);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::CATALOG;
-use crate::check::findings::{Example, Findings, place};
+use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::trace::{FaultInterval, fault_intervals};
@@ -128,7 +128,7 @@ impl Faults {
                 "delays" | "latency spike" => MAX_MESSAGE_DELAY,
                 _ => Duration::ZERO,
             };
-            fault.hits(node) && fault.is_between(from.saturating_sub(delay), to)
+            fault.hits(node) && fault.overlaps(from.saturating_sub(delay), to)
         })
     }
 
@@ -187,7 +187,7 @@ pub(super) fn report_lost_jobs(findings: &mut Findings, log: &JobLog<'_>, faults
         if !is_verifiable || executors.is_some_and(|executors| executors.contains_key(worker)) {
             continue;
         }
-        let (id, units, location) = (job.id, job.units, place(completion));
+        let (id, units, location) = (job.id, job.units, cite_without_process(completion));
         let acknowledgement = format!("acknowledged as run by {worker} ({location})");
         let (examples, text) = match executors {
             None => (

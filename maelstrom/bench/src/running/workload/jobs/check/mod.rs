@@ -268,7 +268,13 @@ impl JobsAnalysis {
     }
 
     /// Returns each worker's utilization: the fraction of its capacity that was spent on answered jobs.
-    pub fn used(&self) -> &BTreeMap<String, f64> {
+    pub fn utilization(&self) -> &BTreeMap<String, f64> {
         &self.utilization
+    }
+
+    /// Deprecated name of [`Self::utilization`].
+    #[deprecated(since = "0.2.0", note = "renamed to `utilization`")]
+    pub fn used(&self) -> &BTreeMap<String, f64> {
+        self.utilization()
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::super::arrivals::Capacity;
 use super::CATALOG;
 use super::evidence::Job;
-use crate::check::findings::{Example, Findings, place};
+use crate::check::findings::{Example, Findings, cite_without_process};
 
 /// The tolerance for timestamps that are taken slightly before or after their event.
 const TOLERANCE: Duration = Duration::from_millis(2);
@@ -32,7 +32,7 @@ pub(super) fn report_capacity_violations(findings: &mut Findings, executions: &[
                 job.units,
                 service_time.as_millis(),
                 latency.as_millis(),
-                place(job.completion.unwrap_or(job.invocation))
+                cite_without_process(job.completion.unwrap_or(job.invocation))
             );
             examples.push(Example::new(text, [job.invocation.index]));
         }

@@ -245,7 +245,7 @@ fn refused_job_may_run_on_retry() {
 #[test]
 fn zero_size_job_has_no_slowdown() {
     let jobs = job(0, "j1", 2, "n1", 0, 12) + &job(0, "j2", 0, "n1", 20, 21);
-    let analysis = analyze(&(jobs + &final_report("n1", "[\"j1\" 1 \"j2\" 1]")));
+    let analysis = analyze(&(jobs + &final_report("n1", "[\"j1\" 1] [\"j2\" 1]")));
     let results = analysis.to_edn().to_string();
     assert!(
         results.contains("1.2") && !results.contains("Inf"),

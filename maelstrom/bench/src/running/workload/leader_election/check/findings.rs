@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::{CATALOG, Reply, Tenure, as_millis_f64, tenures};
-use crate::check::findings::{Example, Findings, place};
+use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::edn::Value;
 use crate::history::{History, Kind, Operation};
 use crate::workload::findings::example_at;
@@ -19,7 +19,7 @@ pub(super) fn report_two_leaders_in_one_term(findings: &mut Findings, replies: &
     let examples = leaders.iter().filter(|(_, leaders)| leaders.len() > 1);
     let examples = examples.map(|(term, leaders)| {
         let descriptions = leaders.iter().map(|(leader, reply)| {
-            let place = place(reply.completion);
+            let place = cite_without_process(reply.completion);
             format!("{leader} according to {} ({place})", reply.node)
         });
         let descriptions: Vec<String> = descriptions.collect();
@@ -41,7 +41,12 @@ pub(super) fn report_split_brain(findings: &mut Findings, tenures: &[Tenure], hi
                 continue;
             };
             let describe_tenure = |tenure: &Tenure| {
-                let locate_claim = |index: usize| history.get(index).map(place).unwrap_or_default();
+                let locate_claim = |index: usize| {
+                    history
+                        .get(index)
+                        .map(cite_without_process)
+                        .unwrap_or_default()
+                };
                 let (first, last) = (
                     locate_claim(tenure.first_claim),
                     locate_claim(tenure.last_claim),
@@ -94,9 +99,9 @@ pub(super) fn report_decreasing_terms(findings: &mut Findings, replies: &[Reply<
                 let text = format!(
                     "{node} answered with term {} ({}), and later with term {} ({})",
                     earlier.term,
-                    place(earlier.completion),
+                    cite_without_process(earlier.completion),
                     reply.term,
-                    place(reply.completion)
+                    cite_without_process(reply.completion)
                 );
                 let operations = vec![earlier.completion.index, reply.completion.index];
                 examples.push(Example::new(text, operations));
@@ -156,7 +161,7 @@ pub(super) fn report_final_disagreement(
                 "{} named {leader}, but {leader} named {} ({})",
                 replies[0].node,
                 reply.leader,
-                place(reply.completion)
+                cite_without_process(reply.completion)
             );
             examples.push(Example::new(
                 text,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::CATALOG;
 use super::ledger::{Attempt, Decision, HistoryIndex, Ledger, Order, Payment, reply_status};
-use crate::check::findings::{Example, Findings, place};
+use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::history::Operation;
 use crate::workload::findings::string_field;
 
@@ -60,7 +60,7 @@ impl OrderAnomalies {
     ) {
         let descriptions = replies.map(|reply| {
             let (node, status) = (string_field(&reply.value, "node"), reply_status(reply));
-            format!("{node} reported {status}, {}", place(reply))
+            format!("{node} reported {status}, {}", cite_without_process(reply))
         });
         let example = Example::new(explain(descriptions), replies.map(|reply| reply.index));
         self.0.entry(anomaly).or_default().push(example);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::CATALOG;
 use super::ledger::{Decision, Ledger, Order};
 use super::movements::{StockTotals, find_bounds_violation};
-use crate::check::findings::{Example, Findings, place};
+use crate::check::findings::{Example, Findings, cite_without_process};
 
 /// Reports stock reads that are outside the possible bounds. An incorrect read in the final phase is reported as a more
 /// specific anomaly: a lost restock, a request that was counted twice, or a leak (any other difference).
@@ -22,7 +22,7 @@ pub(super) fn check_stock_reads(
             else {
                 continue;
             };
-            let (node, location) = (read.node(), place(read.completion));
+            let (node, location) = (read.node(), cite_without_process(read.completion));
             let description =
                 format!("{node} reported a stock of {stock} for {product}, but {bounds_text}");
             let (anomaly, text) = if read.invocation.is_final() {
@@ -112,7 +112,7 @@ pub(super) fn check_final_statistics(
             for (name, min, max) in product_totals.statistics_bounds(read) {
                 let count = read.integer_field(name);
                 if !(min..=max).contains(&count) {
-                    let (node, location) = (read.node(), place(read.completion));
+                    let (node, location) = (read.node(), cite_without_process(read.completion));
                     let expected = if min == max {
                         min.to_string()
                     } else {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::CATALOG;
 use super::ledger::{Decision, HistoryIndex, Ledger, Line, Order};
 use super::movements::{Quantity, StockTotals};
-use crate::check::findings::{Example, Findings, place};
+use crate::check::findings::{Example, Findings, cite_without_process};
 use crate::workload::findings::string_field;
 
 /// An oversold product, with the stock movements up to the point where it was oversold.
@@ -113,7 +113,7 @@ fn describe_acceptance(id: &str, order: &Order<'_>, product: &str) -> String {
         Some(evidence) => format!(
             "order {id} for {quantity} was accepted according to {} ({})",
             string_field(&evidence.completion.value, "node"),
-            place(evidence.completion)
+            cite_without_process(evidence.completion)
         ),
         None => format!("order {id} for {quantity}"),
     }
@@ -148,7 +148,7 @@ pub(super) fn report_unjustified_rejections(
                 format!("{quantity} of {product} (at least {min} in stock)")
             });
             let lines = lines.collect::<Vec<_>>().join(" and ");
-            let location = place(rejection.completion);
+            let location = cite_without_process(rejection.completion);
             examples.push(Example::new(
                 format!("order {id} was rejected, although there was always enough stock for {lines} ({location})"),
                 [start, end],
