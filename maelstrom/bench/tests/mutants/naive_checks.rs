@@ -80,7 +80,9 @@ fn check_sums(run: &Run) -> Result<&'static str, String> {
     let wrong_read = reads.iter().find(|read| read.value.as_int() != Some(sum));
     match wrong_read {
         None => Ok("every final read had the correct sum"),
-        Some(_) if !all_outcomes_known => Ok("every final read is a sum that uncertain adds allow"),
+        Some(_) if !all_outcomes_known => {
+            Ok("the sum is unknown, because an add has no definite outcome")
+        }
         Some(read) => Err(format!("{} was read instead of {sum}", read.value)),
     }
 }
