@@ -1,6 +1,6 @@
 //! The results of runs, and the assessment of a program based on those results.
 //!
-//! Every run, on any harness, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::of`] is the only function
+//! Every run, on any harness, produces a [`RunResult`] with an [`Outcome`]. [`Assessment::from_runs`] is the only function
 //! that decides whether a set of runs solves a challenge. A suite is a named test of one program, with targets for its
 //! metrics. A [`SuiteResult`] holds the runs of one suite, and also checks the suite's goals. Goals are this project's
 //! own performance targets, in addition to the limits that Fly.io sets.

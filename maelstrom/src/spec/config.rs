@@ -34,7 +34,7 @@ pub(super) const RUNS_HEADING: &str = "Runs and seeds";
 pub(super) const OUTPUT_HEADING: &str = "Output";
 
 /// The options of a test. An option that was not given is `None`, `false` or empty, so that one configuration can be
-/// layered [over](TestConfig::over) another. [`resolve`](TestConfig::resolve) fills in the defaults.
+/// layered [over](TestConfig::layered_over) another. [`resolve`](TestConfig::resolve) fills in the defaults.
 #[derive(Args, Clone, Debug, Default, PartialEq)]
 pub struct TestConfig {
     /// The program to run as each node

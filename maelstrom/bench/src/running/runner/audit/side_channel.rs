@@ -33,7 +33,7 @@ pub(super) struct SideChannelCheck {
     /// The requests that added to a counter.
     additions: Vec<Request>,
     /// The nodes whose final counter read has been checked. Each node is identified by its entry in the vector clock
-    /// (see `Request::entry`), which several nodes share in a large cluster. Only the first read per entry is checked,
+    /// (see `Request::entry_index`), which several nodes share in a large cluster. Only the first read per entry is checked,
     /// because each check scans all additions.
     checked_entries: BTreeSet<usize>,
     count: u64,
