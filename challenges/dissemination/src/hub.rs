@@ -26,7 +26,7 @@ impl<T: Item> StarNode<T> {
         let is_reachable = |&peer: &usize| !self.links[peer].is_suspected();
         let find_bridge = || {
             self.links
-                .allocated_peers()
+                .peers_with_link_state()
                 .find(|&peer| self.is_bridge(peer))
         };
         let preceding_node = self.groups.candidates(self.me).find(is_reachable);
@@ -92,7 +92,7 @@ impl<T: Item> StarNode<T> {
     pub(crate) fn served_peers(&self, level: Level) -> Box<dyn Iterator<Item = usize> + '_> {
         let is_served = move |peer: &usize| *peer != self.me && self.serves(*peer);
         // A node that is not a hub serves only the peers that have reported following it.
-        let known_peers = self.links.allocated_peers();
+        let known_peers = self.links.peers_with_link_state();
         let known_peers = known_peers.filter(move |&peer| self.level_of(peer) == level);
         match level {
             Level::Group if self.is_hub() => {

@@ -64,7 +64,7 @@ impl Links {
     }
 
     /// Returns the peers whose links have been allocated. The first mutable access allocates a link.
-    pub(crate) fn allocated_peers(&self) -> impl Iterator<Item = usize> {
+    pub(crate) fn peers_with_link_state(&self) -> impl Iterator<Item = usize> {
         self.by_peer.keys().copied()
     }
 }

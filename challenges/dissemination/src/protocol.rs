@@ -248,7 +248,7 @@ impl<T: Item> StarNode<T> {
     fn refresh_timers(&mut self) {
         let peers: Vec<usize> = match self.timers.take_stale() {
             Some(stale_peers) => stale_peers.into_iter().collect(),
-            None => self.links.allocated_peers().collect(),
+            None => self.links.peers_with_link_state().collect(),
         };
         for peer in peers {
             let deadlines = [

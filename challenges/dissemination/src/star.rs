@@ -96,7 +96,8 @@ pub(crate) struct RoundState {
 pub(crate) struct ExchangeState {
     /// The log version up to which this group's items have been sent directly to the other hubs.
     pub(crate) sent_version: u64,
-    /// The hubs of every group that has failed over to a node other than its first.
+    /// The current hubs of the groups that have failed over, meaning that a node other than the group's first node
+    /// acts as a hub.
     pub(crate) failover_hubs: Vec<usize>,
 }
 
@@ -179,7 +180,7 @@ impl<T: Item> StarNode<T> {
     /// from the hub of the origin's group to the other hubs.
     fn is_sent_directly(&self, origin: Origin, peer: usize) -> bool {
         if self.windows.direct.is_some() {
-            // This node's own items go to its hub in regular messages with a header.
+            // The one exception: this node's own items reach its hub in ordinary gossip, not as direct sends.
             return (origin, peer) != (self.origin, self.hub);
         }
         let in_same_group = |a, b| self.groups.in_same_group(a, b);

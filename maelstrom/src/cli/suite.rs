@@ -57,8 +57,8 @@ pub(super) struct SuiteOptions {
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 
-    /// The test harness [default: maelstrom if `make maelstrom` installed it or MAELSTROM names it, otherwise simulated
-    /// if possible, otherwise eddy]
+    /// The test harness [default: the first available of `maelstrom`, `simulated` and `eddy`. Maelstrom is available
+    /// after `make maelstrom`, or if the environment variable MAELSTROM is set]
     #[arg(long, value_enum)]
     bench: Option<BenchOption>,
 
@@ -219,7 +219,7 @@ fn build_tasks(options: &SuiteOptions, workbench: &Workbench) -> Result<Vec<Task
         // solution, store a passing run only if `--json` is set, or for the featured suite, whose report is linked
         // below the table.
         let needs_no_report =
-            suite.is_our_solution && options.json.is_none() && index != featured_index;
+            suite.is_final_or_simple_solution && options.json.is_none() && index != featured_index;
         let storage = match options.repeat {
             Some(_) => Storage::Everything,
             None if needs_no_report => Storage::Failed,
@@ -321,8 +321,12 @@ mod tests {
     fn simple_strategy_counts_as_our_solution_and_replaces_suite_arguments() {
         let one_file = tasks_of("3e --strategy simple").remove(0).suite;
         assert_eq!(one_file.args, ONE_FILE_ARGS);
-        assert!(one_file.is_our_solution);
-        assert!(!tasks_of("3e --strategy star")[0].suite.is_our_solution);
+        assert!(one_file.is_final_or_simple_solution);
+        assert!(
+            !tasks_of("3e --strategy star")[0]
+                .suite
+                .is_final_or_simple_solution
+        );
     }
 
     #[test]

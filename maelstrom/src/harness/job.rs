@@ -92,7 +92,7 @@ impl Job {
         // elsewhere, so they get several seeds here only if the test has faults.
         let needs_several_seeds = (suite.challenge.is_some()
             || suite.goal_policy == GoalPolicy::Waived)
-            && !(suite.is_our_solution && spec.config.faults().is_empty());
+            && !(suite.is_final_or_simple_solution && spec.config.faults().is_empty());
         let (default_count, first_seed) = match (purpose, spec.config.seed) {
             // As in Maelstrom, each run is different unless the user gives a seed.
             (Purpose::Show(..), _) => (1, Some(spec.config.first_seed().0)),

@@ -54,7 +54,7 @@ pub(super) fn check_periodically(
 fn summary(results: &Results, history_end: Duration) -> Json {
     let is_invalid = results.verdict() == Verdict::Invalid;
     let headline = results
-        .explained()
+        .diagnosis()
         .map(|explanation| explanation.headline() + "\n");
     let explanation = results.reasons_so_far().filter(|_| is_invalid);
     let explanation = explanation.map(|reasons| headline.unwrap_or_default() + &reasons);

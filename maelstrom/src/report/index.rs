@@ -69,7 +69,7 @@ pub(super) fn render_page(
         Some(Verdict::Valid) if warnings::any_proves_bug(summary.warnings) => page::VALID_WITH_BUG,
         Some(verdict) => verdict.name(),
     };
-    let main_explanation = results.and_then(Results::explained);
+    let main_explanation = results.and_then(Results::diagnosis);
     let content = html! {
         @match main_explanation {
             Some(main_explanation) => {
@@ -88,7 +88,7 @@ pub(super) fn render_page(
         }
         (warnings::render_bug_warnings(summary.warnings))
         @if let Some(command) = summary.command { pre title="The command that replays the run" { (command) } }
-        (adversary::render_moves(summary.history, results.and_then(Results::explained)))
+        (adversary::render_moves(summary.history, results.and_then(Results::diagnosis)))
         @if let Some(results) = results { (render_log_excerpt(results, &inputs.links)) }
         (render_failure_reason(summary, results, &inputs.links))
         @if let Some(results) = results {
@@ -123,7 +123,7 @@ fn render_failure_reason(
     // anomaly.
     let reason = failure.or_else(|| results.and_then(Results::reasons));
     let explained_anomaly = results
-        .and_then(Results::explained)
+        .and_then(Results::diagnosis)
         .map(|main_explanation| &*main_explanation.anomaly);
     let terms = results.map_or_else(Vec::new, Results::terms).into_iter();
     let terms = terms.filter(|term| Some(&**term) != explained_anomaly);

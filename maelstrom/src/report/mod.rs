@@ -126,7 +126,7 @@ pub fn write_pages(
     let all_contradictions = results
         .as_deref()
         .map_or_else(Vec::new, contradictions::from_results);
-    let explanation = results.as_deref().and_then(Results::explained);
+    let explanation = results.as_deref().and_then(Results::diagnosis);
     let anomalies = results.as_deref().map(anomalous_operations);
     let inputs = PageInputs {
         summary,
@@ -245,7 +245,7 @@ pub fn explain_first_anomaly(
         // Trace how values traveled between nodes only if the explanation names a cause. If it names none, then either
         // Eddy could not trace the values, or replaying the run showed that the suspected cause was wrong.
         let has_cause = results
-            .explained()
+            .diagnosis()
             .is_some_and(|main_explanation| main_explanation.cause_name.is_some());
         if let Some(table) = complete_log.filter(|_| has_cause) {
             let values = results.workload().values_to_trace();
@@ -296,7 +296,7 @@ fn nodes_with_logs(directory: &Path) -> Vec<String> {
 /// Returns the operations that the explanation and the checker's findings cite. The explanation's operations are listed
 /// in reverse, so that its last operation, which exposes the anomaly, comes first.
 fn anomalous_operations(results: &Results) -> Vec<usize> {
-    let cited_operations = results.explained().map(Explanation::operations);
+    let cited_operations = results.diagnosis().map(Explanation::operations);
     let cited_operations = cited_operations
         .into_iter()
         .flat_map(|cited_operations| cited_operations.into_iter().rev());

@@ -109,7 +109,7 @@ pub(super) fn is_slow_only_under_load(suite: &Suite, runs: &[RunResult]) -> bool
         };
         run.bug_reason().is_none() && missed_targets(slice::from_ref(run), limits, "").is_empty()
     };
-    suite.is_our_solution
+    suite.is_final_or_simple_solution
         && !missed_targets(runs, &suite.limits, "").is_empty()
         && runs.iter().all(is_within_limits)
 }
@@ -174,7 +174,7 @@ mod tests {
                 ("max", 813.0),
             ];
             let mut result = SuiteResult::example("3d", &[&metrics]);
-            result.suite.is_our_solution = is_ours;
+            result.suite.is_final_or_simple_solution = is_ours;
             result.runs[0].load = Some(Load { average, cores: 2 });
             assert_eq!(result.assessment().name(), expected);
             assert_eq!(result.is_excused_by_overload(), expected == "inconclusive");

@@ -180,7 +180,7 @@ impl Summary<'_> {
     /// Explains why the run is not valid, in at most `lines_left` lines. Eddy's explanation comes first, followed by
     /// the checkers' findings.
     fn cause_lines(&self, lines_left: usize) -> Vec<String> {
-        let explanation = self.results.explained().into_iter();
+        let explanation = self.results.diagnosis().into_iter();
         let explanation_lines = explanation.flat_map(|explanation| {
             [explanation.headline()]
                 .into_iter()
@@ -204,7 +204,7 @@ impl Summary<'_> {
     fn last_adversary_moves(&self) -> Vec<String> {
         let events = self
             .results
-            .explained()
+            .diagnosis()
             .into_iter()
             .flat_map(|explanation| &explanation.events);
         let end_time = events.map(|event| event.at).max();

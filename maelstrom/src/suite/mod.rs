@@ -59,7 +59,7 @@ pub struct Suite {
     /// Whether the program is one of the solutions that ship with Eddy (either the final solution or the simple
     /// one-file version).
     #[serde(skip)]
-    pub is_our_solution: bool,
+    pub is_final_or_simple_solution: bool,
 }
 
 /// How a missed goal is treated.
@@ -139,7 +139,7 @@ impl Suite {
             limits: BTreeMap::new(),
             goals: BTreeMap::new(),
             goal_policy: GoalPolicy::Waived,
-            is_our_solution: false,
+            is_final_or_simple_solution: false,
         }
     }
 

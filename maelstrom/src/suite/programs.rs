@@ -42,7 +42,7 @@ impl Suite {
             } else {
                 GoalPolicy::Waived
             };
-            suite.is_our_solution =
+            suite.is_final_or_simple_solution =
                 is_bundled && (node_args.is_empty() || node_args == ONE_FILE_ARGS);
         }
         suites

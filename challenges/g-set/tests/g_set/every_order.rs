@@ -11,7 +11,7 @@ use glomers::Context;
 #[test]
 fn elements_reach_every_node_in_every_schedule() {
     let scope = Scope::new().timeouts(1);
-    // Long test runs, such as `make sim`, explore a larger scope.
+    // `or_in_sim` enlarges the scope only in long test runs, such as `make sim`.
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
         let make_node = |cx: &Context| GSet::new(cx, Windows::every(ROUND));

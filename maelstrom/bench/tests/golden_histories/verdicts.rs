@@ -310,7 +310,7 @@ fn write_explanation_snapshots() {
         let mut lines = vec![results.explanation().unwrap_or_default(), String::new()];
         lines.extend(
             results
-                .explained()
+                .diagnosis()
                 .into_iter()
                 .flat_map(eddy_bench::explanation::Explanation::lines),
         );

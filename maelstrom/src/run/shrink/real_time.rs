@@ -133,7 +133,7 @@ fn confirm_smallest<T>(
 
 /// Returns the kinds of fault in the explanation of a failure, such as `partition`.
 fn explaining_faults(finished: &FinishedRun) -> BTreeSet<String> {
-    let explanation = finished.results.explained();
+    let explanation = finished.results.diagnosis();
     explanation.map_or_else(BTreeSet::new, |explanation| {
         explanation.faults(&finished.history)
     })

@@ -50,8 +50,8 @@ impl Binary {
     /// Returns the address range of each function that has unwind information. Unlike symbols, this information
     /// survives stripping. Returns `None` if the information is missing or has an unexpected format.
     pub fn unwindable_functions(&mut self) -> Option<Vec<Range<u64>>> {
-        // The header of `.eh_frame_hdr`: version 1, followed by the four-byte encodings that linkers use for counts and
-        // addresses.
+        // The header of `.eh_frame_hdr`: version 1, then the three format codes that linkers use. These codes select
+        // four-byte addresses and counts.
         const INDEX_FORMAT: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
         let (index_address, index) = self.section(".eh_frame_hdr")?;
         let table = index.strip_prefix(&INDEX_FORMAT)?.get(8..)?.to_vec();

@@ -159,9 +159,9 @@ pub(super) enum Cause {
     /// Two nodes generate the same sequence of IDs, which begins with `prefix`.
     SameIdSequence { prefix: Vec<Value> },
     /// The run fails only if this message is dropped. This cause must be confirmed by a replay.
-    RequiresDrop { message: Row },
+    DependsOnDroppedMessage { message: Row },
     /// The run fails only if this fault is injected. This cause must be confirmed by a replay.
-    RequiresFault { fault: usize },
+    DependsOnFault { fault: usize },
 }
 
 /// The messages that carried an element to a node. Shorter paths sort first.
@@ -275,8 +275,8 @@ impl Cause {
             Cause::TimestampIds { .. } => "clock-ids",
             Cause::RoundedIds => "rounded-ids",
             Cause::SameIdSequence { .. } => "same-id-sequence",
-            Cause::RequiresDrop { .. } => "needed-drop",
-            Cause::RequiresFault { .. } => "needed-fault",
+            Cause::DependsOnDroppedMessage { .. } => "needed-drop",
+            Cause::DependsOnFault { .. } => "needed-fault",
         }
     }
 
@@ -284,7 +284,7 @@ impl Cause {
     pub(crate) fn needs_replay(&self) -> bool {
         matches!(
             self,
-            Cause::RequiresDrop { .. } | Cause::RequiresFault { .. }
+            Cause::DependsOnDroppedMessage { .. } | Cause::DependsOnFault { .. }
         )
     }
 
@@ -318,10 +318,10 @@ impl Cause {
             | Cause::IsolatedAnswer {
                 partition: fault, ..
             }
-            | Cause::RequiresFault { fault } => Some(suspend_fault(&records.faults[*fault])),
+            | Cause::DependsOnFault { fault } => Some(suspend_fault(&records.faults[*fault])),
             Cause::AdditionsDropped { message, .. }
             | Cause::MissedUpdate { message, .. }
-            | Cause::RequiresDrop { message } => deliver_message(*message),
+            | Cause::DependsOnDroppedMessage { message } => deliver_message(*message),
             Cause::NeverResent { attempts, .. } => deliver_message(*attempts.last()?),
             Cause::CountedTwice { first, .. } => {
                 deliver_message(records.table.rows[*first].answer?)

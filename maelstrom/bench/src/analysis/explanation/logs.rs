@@ -82,7 +82,7 @@ impl Results {
             )),
             Process::Nemesis => None,
         };
-        let node_events: Vec<(&str, Duration)> = if let Some(explanation) = &self.explained {
+        let node_events: Vec<(&str, Duration)> = if let Some(explanation) = &self.diagnosis {
             // The headline names the nodes that matter. Other nodes appear in the events only for comparison.
             let headline = explanation.headline();
             let named_nodes: Vec<&String> = nodes

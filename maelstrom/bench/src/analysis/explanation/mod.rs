@@ -59,7 +59,7 @@ impl Explanation {
         messages: Option<&MessageTable>,
     ) -> Option<Explanation> {
         let tested_explanation = results
-            .explained
+            .diagnosis
             .clone()
             .filter(|_| results.is_explanation_tested);
         tested_explanation.or_else(|| Explanation::explain(results, history, messages, None))
@@ -112,7 +112,7 @@ impl Explanation {
     /// that the run's main explanation already covers.
     pub fn for_other_anomalies(results: &Results, history: &History) -> Vec<Explanation> {
         let records = Records::new(results, history, None);
-        let main_anomaly = results.explained().map(|explanation| &*explanation.anomaly);
+        let main_anomaly = results.diagnosis().map(|explanation| &*explanation.anomaly);
         let other_anomalies = anomaly::cycles_and_logs(&records)
             .filter(|anomaly| Some(&*anomaly.name) != main_anomaly);
         other_anomalies

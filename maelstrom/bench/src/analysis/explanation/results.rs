@@ -11,7 +11,7 @@ impl Results {
     #[doc(hidden)]
     pub fn explain(&mut self, history: &History, messages: Option<&MessageTable>) {
         let explain = || Explanation::of(self, history, messages);
-        self.explained = self.uses_workload_findings().then(explain).flatten();
+        self.diagnosis = self.uses_workload_findings().then(explain).flatten();
         let clients = messages
             .map(|messages| messages.ends_of_processes(history))
             .into_iter()
@@ -30,7 +30,7 @@ impl Results {
         replay: Replay<'_>,
     ) {
         if !self.is_interrupted() {
-            self.explained = Explanation::from_replays(self, history, messages, replay);
+            self.diagnosis = Explanation::from_replays(self, history, messages, replay);
             self.is_explanation_tested = true;
         }
     }
@@ -38,8 +38,8 @@ impl Results {
     /// Adds the nodes' reported states to the explanation's picture. `states` must be sorted by time.
     #[doc(hidden)]
     pub fn show_states(&mut self, states: &StateLog) {
-        self.explained = self
-            .explained
+        self.diagnosis = self
+            .diagnosis
             .take()
             .map(|explanation| explanation.with_state_log(states));
     }

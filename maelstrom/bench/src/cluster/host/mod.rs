@@ -55,7 +55,7 @@ pub enum Event {
         /// The node's index.
         node: usize,
     },
-    /// The deadline passed to [`Host::wait`] was reached.
+    /// [`Host::wait`] reached its deadline.
     TimeReached,
     /// The wait ended early, because another thread woke the host or because new stderr lines are available.
     Woken,

@@ -37,7 +37,7 @@ pub struct Results {
     /// Additional sentences about the causes, added after the checkers have run.
     extra_sentences: Vec<String>,
     /// The diagnosis of the anomaly, derived from the run's recorded messages and faults. `None` if none was derived.
-    pub(crate) explained: Option<Explanation>,
+    pub(crate) diagnosis: Option<Explanation>,
     /// Whether that diagnosis was tested by replaying the run. If so, deriving it again from the recorded data alone
     /// would lose information.
     pub(crate) is_explanation_tested: bool,
@@ -80,7 +80,7 @@ pub fn check(
         exceptions: exceptions::check(history),
         evidence: evidence::check(history, workload),
         extra_sentences: Vec::new(),
-        explained: None,
+        diagnosis: None,
         is_explanation_tested: false,
         log_excerpt: Vec::new(),
         clients: ClientNames::new(),
@@ -154,8 +154,8 @@ impl Results {
     /// Returns the structured diagnosis of the anomaly, if one was derived. `explanation` returns text that starts with
     /// this diagnosis.
     #[doc(hidden)]
-    pub fn explained(&self) -> Option<&Explanation> {
-        self.explained.as_ref()
+    pub fn diagnosis(&self) -> Option<&Explanation> {
+        self.diagnosis.as_ref()
     }
 
     /// Returns the last log lines before the failure from the nodes involved, in chronological order.
@@ -269,7 +269,7 @@ impl Results {
     /// Explains why the verdict is not `valid`. The text starts with the one-sentence diagnosis, if there is one,
     /// followed by the checkers' reports. Returns `None` for a valid run.
     pub fn explanation(&self) -> Option<String> {
-        let headline = self.explained.as_ref().map(Explanation::headline);
+        let headline = self.diagnosis.as_ref().map(Explanation::headline);
         let parts: Vec<String> = headline.into_iter().chain(self.reasons()).collect();
         (!parts.is_empty()).then(|| parts.join("\n"))
     }
@@ -299,7 +299,7 @@ impl Results {
         // report of `stats`, the checker that detects this, first.
         if !self.workload.proves_anomaly()
             && !self.workload.aborts_run()
-            && self.explained.is_none()
+            && self.diagnosis.is_none()
         {
             sections.sort_by_key(|(key, _)| *key != "stats");
         }

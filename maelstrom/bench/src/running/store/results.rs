@@ -56,7 +56,7 @@ impl RunSummary<'_> {
             ("explanation", explanation_to_json(results)),
             (
                 "story",
-                json!(results.explained().map(Explanation::to_json)),
+                json!(results.diagnosis().map(Explanation::to_json)),
             ),
             ("node-logs", node_logs(results)),
             ("seed", json!(record.map(|record| record.seed))),

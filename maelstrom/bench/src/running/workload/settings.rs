@@ -45,7 +45,8 @@ impl Settings {
         }
     }
 
-    /// Returns the settings for checking a history when the settings of the original run are unknown.
+    /// Returns default settings for checking a history of `workload` when the settings of the original run, including
+    /// its nodes, are unknown.
     pub fn of_history(workload: &dyn Workload) -> Settings {
         Settings::new(workload, Vec::new())
     }

@@ -22,7 +22,7 @@ pub fn explain(simulate: impl Fn() -> Run) -> Option<Explanation> {
     let replay = |reduction: &Reduction| closure::replay(&|| drop(simulate()), reduction);
     explained_replay(Reduction::default(), &replay)?
         .results
-        .explained
+        .diagnosis
 }
 
 /// Replays a run for a report, without the parts that `reduction` removes. Returns `None` if the replay cannot run. If

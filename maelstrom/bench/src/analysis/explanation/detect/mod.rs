@@ -155,7 +155,7 @@ fn replay_candidates(
     let dropped_rows =
         rows.filter(|(_, row)| matches!(row.fate, Some(Fate::Partitioned | Fate::Lost)));
     let drops: Vec<Cause> = dropped_rows
-        .map(|(message, _)| Cause::RequiresDrop { message })
+        .map(|(message, _)| Cause::DependsOnDroppedMessage { message })
         .take(REPLAY_CANDIDATES_MAX + 1)
         .collect();
     let times = || anomaly.draft.events.iter().map(|event| event.at);
@@ -168,7 +168,7 @@ fn replay_candidates(
             records.faults.len() <= REPLAY_CANDIDATES_MAX
                 || records.faults[fault].overlaps(from, to)
         })
-        .map(|fault| Cause::RequiresFault { fault })
+        .map(|fault| Cause::DependsOnFault { fault })
         .collect();
     [drops, faults]
         .into_iter()

@@ -214,14 +214,14 @@ fn render_cause(anomaly: &mut Anomaly<'_>, cause: &Cause) -> String {
                 list(prefix.iter().map(Value::words))
             )
         }
-        Cause::RequiresDrop { message } => {
+        Cause::DependsOnDroppedMessage { message } => {
             let message = &table.rows[*message];
             let (kind, [from, to]) = (&table.kinds[message.kind], table.ends(message));
             draft.add_delivery(message, Tone::Wrong, kind, kind);
             draft.add_fault_that_dropped(message);
             format!("{from} sent {kind} to {to}, and {}", table.fate(message))
         }
-        Cause::RequiresFault { fault } => {
+        Cause::DependsOnFault { fault } => {
             let fault = &records.faults[*fault];
             draft.add_fault(fault, None);
             let place = if fault.place.is_empty() {

@@ -27,8 +27,8 @@ use crate::seed::{ChaCha8Rng, Seed};
 /// The failover time to assume until it has been measured, or if the cluster never fails over.
 const DEFAULT_FAILOVER_TIME: Duration = Duration::from_millis(700);
 
-/// The minimum failover time. With a lower value, the rounds of a fast cluster would be filled with requests and leave
-/// time for nothing else.
+/// The minimum failover time. The adversary's delays scale with the failover time, so with a lower value the adversary
+/// would flood a fast cluster with requests.
 const MIN_FAILOVER_TIME: Duration = Duration::from_millis(100);
 
 /// The timeout for the first acknowledgement and for the first failover. It is long because election timeouts of 2 to 4
@@ -321,7 +321,7 @@ impl Attack {
             self.deliver_messages_involving(node, cx);
         }
         self.measure_failover();
-        if self.round.spares_earlier_messages {
+        if self.round.delivers_messages_sent_before_takeover {
             cx.faults.borrow_mut().spare_messages_before(first_id);
         }
         if matches!(
@@ -334,7 +334,7 @@ impl Attack {
         }
     }
 
-    /// Records the time since the victim was isolated as the failover time, unless the failover time is already known.
+    /// Sets the failover time, if it is still unknown, to the time since the victim was isolated.
     fn measure_failover(&mut self) {
         if matches!(self.round.cut, Cut::Victim { .. }) && self.round.stall.is_none() {
             let elapsed = self.now - self.round_start;

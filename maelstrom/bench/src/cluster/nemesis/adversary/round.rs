@@ -125,7 +125,7 @@ pub(super) struct Round {
     pub has_late_messages_at_takeover: bool,
     pub has_late_messages_at_candidacy: bool,
     /// Whether messages sent before a takeover are delivered even if the next round cuts their link.
-    pub spares_earlier_messages: bool,
+    pub delivers_messages_sent_before_takeover: bool,
     pub crash: Option<Crash>,
 }
 
@@ -148,7 +148,7 @@ impl Round {
             has_late_messages_at_start: false,
             has_late_messages_at_takeover: false,
             has_late_messages_at_candidacy: false,
-            spares_earlier_messages: false,
+            delivers_messages_sent_before_takeover: false,
             crash: None,
         }
     }
@@ -217,7 +217,7 @@ impl Round {
             end_condition,
             stall,
             end_delay,
-            spares_earlier_messages: has_rival_candidates || rng.random_bool(0.2),
+            delivers_messages_sent_before_takeover: has_rival_candidates || rng.random_bool(0.2),
             has_loss: rng.random_bool(probabilities.loss),
             has_late_messages_at_start: rng.random_bool(probabilities.late_delivery),
             has_late_messages_at_takeover: rng.random_bool(0.8),

@@ -232,8 +232,8 @@ impl Audit {
             Some(deadlock) => findings.push(deadlock),
             None => findings.extend(self.endless_retries(run)),
         }
-        // Report untested faults only if the nodes exchange messages. Without such messages, network faults have no
-        // effect for any seed.
+        // Warn about faults that dropped no message only if the nodes exchange messages. Otherwise no network fault
+        // could have an effect, whatever the seed.
         if self.has_peer_traffic {
             findings.extend(faults::findings(run));
         }

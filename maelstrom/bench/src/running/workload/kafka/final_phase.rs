@@ -15,7 +15,7 @@ use crate::history::{Operation, Process};
 /// The maximum time between two polls of a thread. Gaps are uniformly distributed, so the mean is half of this value.
 const MAX_POLL_GAP: Duration = Duration::from_millis(400);
 
-/// The generator of the final phase. Each thread first replaces its client with a `crash` operation. It then assigns
+/// The generator of the final phase. Each thread first invokes `crash` to get a fresh client. It then assigns
 /// itself every key that was ever written, and polls until it reaches the end of each log.
 ///
 /// If a poll times out, the thread continues with a new client that has no assigned keys. Its polls then return

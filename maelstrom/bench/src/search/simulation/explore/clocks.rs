@@ -21,7 +21,7 @@ pub(super) struct Clocks {
     hosts: Vec<SimulatedHost>,
     /// Whether each host may have pending work.
     is_busy: Vec<bool>,
-    /// The time by which each host must still advance to finish the current slice.
+    /// How much further each host's clock must advance to finish the current slice.
     remaining_time: Vec<Duration>,
     is_shared: bool,
 }

@@ -11,7 +11,7 @@ use crate::external::reader::parse::source::error_at_line;
 use crate::external::reader::{Entry, Transcript};
 use crate::history::Kind;
 
-/// The process as an entry records it.
+/// The process field of an entry, as written in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum RecordedProcess {
     Number(u64),
@@ -193,6 +193,8 @@ impl Transcript {
 
     /// Returns whether a completion can belong to an invocation.
     fn matches_invocation(&self, completion: &Entry, invocation: &Entry) -> bool {
+        // An operation that the file records as a single entry has already been split into an invocation and a
+        // completion with the same operation ID.
         if self.has_single_entry_operations {
             return completion.operation_id == invocation.operation_id;
         }
