@@ -29,12 +29,15 @@
 //! written. `pictures/` generates the pictures and numbers in the lessons.
 
 pub mod catalog;
+mod compat;
 mod network;
 mod own;
 pub mod pictures;
 mod request;
 mod response;
 
+#[expect(deprecated, reason = "released names")]
+pub use compat::{Answer, Figure, Question, Story, answer};
 pub use own::{Conversation, EventBatch, NodeEvent, NodeOutput};
 pub use request::RunRequest;
 pub use response::{AnomalyExplanation, Event, Metric, RunResponse, respond};

@@ -87,6 +87,7 @@
 //! ```
 
 mod admission;
+mod compat;
 mod disk;
 mod envelope;
 mod exact_json;
@@ -102,6 +103,8 @@ pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
     Purpose, Report, Status,
 };
+#[expect(deprecated, reason = "a released name")]
+pub use self::compat::Standing;
 pub use self::disk::{
     Disk, DiskWriteFuture, Disks, FileDisk, MemoryDisk, NODE_REPLACEMENT_HINT, data_dir,
 };
