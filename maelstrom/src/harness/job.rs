@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use eddy_bench::host::Interrupted;
+use eddy_bench::host::{Interrupted, Interrupts};
 use serde_json::json;
 
 use super::maelstrom::{self, Maelstrom};
@@ -162,6 +162,7 @@ impl Job {
         seed: Seed,
         is_first: bool,
         maelstrom: Option<&Maelstrom>,
+        interrupts: &Interrupts,
     ) -> Option<RunResult> {
         let spec = &self.test_for_seed(seed);
         let attempt = match maelstrom.filter(|_| self.bench == Bench::Maelstrom) {
@@ -170,6 +171,11 @@ impl Job {
         };
         let mut result = match attempt {
             Err(error) if error.is::<Interrupted>() => return None,
+            // An interrupt also cuts the recovery check short, and a slow run then looks as if it had lost values. A run
+            // that has been printed keeps its result, so that the exit code agrees with the output.
+            Ok(_) if interrupts.arrived() && !matches!(self.purpose, Purpose::Show(..)) => {
+                return None;
+            }
             Err(error) if self.bench == Bench::Maelstrom => RunResult {
                 termination: RunTermination::HarnessError,
                 ..RunResult::aborted(format!("{error:#}"))

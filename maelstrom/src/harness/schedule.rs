@@ -115,9 +115,11 @@ impl Harness {
                     {
                         break;
                     }
-                    let sender = sender.clone();
+                    let (sender, interrupts) = (sender.clone(), &interrupts);
                     let perform = move || {
-                        let perform = || job.perform(seed, run_index == 0, self.maelstrom.as_ref());
+                        let perform = || {
+                            job.perform(seed, run_index == 0, self.maelstrom.as_ref(), interrupts)
+                        };
                         let result = catch_unwind(AssertUnwindSafe(perform));
                         // Ignore a failed send. The receiver is gone if another run has panicked.
                         let _ = sender.send(RunCompletion {

@@ -2,9 +2,11 @@
 //! history, and every output must show the same verdict.
 
 use std::path::Path;
+use std::process::Stdio;
 
 use crate::console::parse_json;
 use crate::processes::{Eddy, EddyProcess, ProcessOutput, wait_for};
+use crate::simulated::python_path;
 
 /// The arguments for a run that continues until Eddy is signaled. The nodes never forward values, so some values are
 /// always missing on the other node, as if they were still in flight.
@@ -94,6 +96,37 @@ fn repeated_signals_during_recovery_count_as_one_interrupt() {
     process
         .wait()
         .expect(255, &["UNKNOWN", "interrupted after "]);
+}
+
+/// A broadcast node whose reads are empty. A run of 1 s has its final reads after 11 s, so later requests come from the
+/// recovery check. The node then interrupts the process whose ID is in the file that its argument names.
+const INTERRUPTING_NODE: &str = r#"
+import json, os, signal, sys, time
+start = time.monotonic()
+for message in map(json.loads, sys.stdin):
+    if time.monotonic() - start > 12:
+        os.kill(int(open(sys.argv[1]).read()), signal.SIGINT)
+        time.sleep(600)
+    body = message["body"]
+    reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    if body["type"] == "read":
+        reply["messages"] = []
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
+"#;
+
+#[test]
+fn interrupted_recovery_check_does_not_fail_a_swarm() {
+    let Some(python) = python_path() else {
+        return eddy_bench::skip::skipped("python3");
+    };
+    let eddy = Eddy::new();
+    let (node, pid_file) = (eddy.path("node.py"), eddy.path("pid"));
+    std::fs::write(&node, INTERRUPTING_NODE).unwrap();
+    let mut command = eddy.command("test 3a --swarm --bench eddy --seed 1 --time-limit 1 --bin");
+    command.args([python, "--"]).args([&node, &pid_file]);
+    let child = command.stdout(Stdio::piped()).spawn().unwrap();
+    std::fs::write(pid_file, child.id().to_string()).unwrap();
+    ProcessOutput::from(child.wait_with_output().unwrap()).expect(255, &["INCONCLUSIVE"]);
 }
 
 #[test]
