@@ -222,7 +222,7 @@ fn resumed_cluster_replays_the_run_and_reports_differences() {
 
     let other_program = eddy.path("other");
     let script = format!(
-        "#!/bin/sh\nexec {} deny\n",
+        "#!/bin/sh\nexec '{}' deny\n",
         misbehaving_node_path().display()
     );
     std::fs::write(&other_program, script).expect("a file can be written");
@@ -250,7 +250,9 @@ fn challenge_binary(name: &str) -> Option<PathBuf> {
 fn start_with_browser(eddy: &Eddy, name: &str, options: &str) -> Option<(Cluster, Browser)> {
     let program = challenge_binary(name)?;
     let browser = Browser::open()?;
-    let options = format!("-w {name} --bin {} {options}", program.display());
+    // The options are split at spaces, which the program's path may contain.
+    std::os::unix::fs::symlink(program, eddy.path(name)).expect("a link can be made");
+    let options = format!("-w {name} --bin ./{name} {options}");
     Some((Cluster::start(eddy, &options), browser))
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
-use crate::processes::{Eddy, misbehaving_node_path};
+use crate::processes::{Eddy, split_arguments};
 
 const ECHO_TEST: &str = "test -w echo --bin NODE --node-count 1 --time-limit 1 --rate 50";
 
@@ -16,11 +16,7 @@ fn invoking_eddy_as_maelstrom_prints_the_log_and_results() {
     let eddy = Eddy::new();
     std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_eddy"), eddy.path("maelstrom")).unwrap();
     let output = Command::new(eddy.path("maelstrom"))
-        .args(
-            ECHO_TEST
-                .replace("NODE", misbehaving_node_path().to_str().unwrap())
-                .split(' '),
-        )
+        .args(split_arguments(ECHO_TEST))
         .current_dir(eddy.path("."))
         .output()
         .unwrap();

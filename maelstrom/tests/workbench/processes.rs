@@ -23,6 +23,15 @@ pub(super) fn misbehaving_node_path() -> PathBuf {
     node
 }
 
+/// Splits a command line at whitespace, and then replaces `NODE` with the path of the misbehaving node. That path may
+/// contain spaces.
+pub(super) fn split_arguments(arguments: &str) -> impl Iterator<Item = String> {
+    let node = misbehaving_node_path().display().to_string();
+    arguments
+        .split_whitespace()
+        .map(move |argument| argument.replace("NODE", &node))
+}
+
 /// A test fixture that runs the `eddy` binary in its own temporary directory.
 pub(super) struct Eddy {
     directory: TempDir,
@@ -38,9 +47,8 @@ impl Eddy {
     /// Returns a command that runs Eddy. `NODE` in `arguments` is replaced with the path of the misbehaving node.
     pub(super) fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_eddy"));
-        let arguments = arguments.replace("NODE", &misbehaving_node_path().display().to_string());
         command
-            .args(arguments.split_whitespace())
+            .args(split_arguments(arguments))
             .current_dir(self.directory.path());
         command
     }
@@ -408,12 +416,12 @@ fn relative_arguments_work_and_symlinks_are_not_resolved() {
     };
     let node = misbehaving_node_path();
     let node = node.display();
-    write("node.sh", format!("exec {node}\n"));
+    write("node.sh", format!("exec '{node}'\n"));
     eddy.run("test -w echo --bin /bin/sh --node-count 1 --time-limit 1 -- node.sh")
         .expect(0, &["Everything looks good!"]);
 
     let link_only_script =
-        format!("#!/bin/sh\ncase $0 in */environment) exec {node};; esac\nexit 3\n");
+        format!("#!/bin/sh\ncase $0 in */environment) exec '{node}';; esac\nexit 3\n");
     write("program", link_only_script);
     symlink("program", eddy.path("environment")).expect("a link is made");
     eddy.run("test -w echo --bin ./environment --node-count 1 --time-limit 1")

@@ -54,7 +54,7 @@ impl Drop for Server {
 #[test]
 fn server_recovers_from_file_descriptor_exhaustion() {
     let eddy = Eddy::new();
-    let server = Server::start(&eddy, "ulimit -n 24; exec $0 serve --port 0");
+    let server = Server::start(&eddy, r#"ulimit -n 24; exec "$0" serve --port 0"#);
     let connections: Vec<TcpStream> = (0..60).map(|_| server.connect()).collect();
     drop(connections);
     for (method, host, status) in [
@@ -84,7 +84,7 @@ fn browser_can_filter_runs_and_list_messages() {
     let run =
         "test -w echo --bin NODE --node-count 1 --rate 20 --time-limit 1 --seed 4 --label Ann";
     eddy.run(run).expect(0, &["looks good"]);
-    let server = Server::start(&eddy, "exec $0 serve --port 0");
+    let server = Server::start(&eddy, r#"exec "$0" serve --port 0"#);
     let ready_expression = "document.documentElement.dataset.ready === 'true'";
     page.navigate(&format!("http://{}/", server.host));
     page.wait_until("the list is there", ready_expression);
@@ -124,7 +124,7 @@ fn sigint_stops_the_server_when_it_runs_as_pid_1() {
     let eddy = Eddy::new();
     let mut server = Server::start(
         &eddy,
-        "exec unshare --pid --fork --kill-child $0 serve --port 0",
+        r#"exec unshare --pid --fork --kill-child "$0" serve --port 0"#,
     );
     let group = Pid::from_child(&server.child);
     kill_process_group(group, Signal::INT).expect("a signal can be sent");

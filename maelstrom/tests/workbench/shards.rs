@@ -57,6 +57,7 @@ fn spawn_job(shard: Option<&str>, results: &Path, failing_seed: Option<&str>) ->
         .env("EDDY_SHRINK", "0")
         .env_remove("EDDY_SEED")
         .env_remove("EDDY_SEEDS")
+        .env_remove("EDDY_SEEDS_PERCENT")
         .stdout(std::process::Stdio::null())
         .stderr(std::process::Stdio::null());
     if let Some(failing_seed) = failing_seed {
