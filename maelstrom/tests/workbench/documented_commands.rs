@@ -11,6 +11,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use eddy_bench::host::SupervisedHost;
 use eddy_bench::skip::skipped;
 use tempfile::TempDir;
 
@@ -198,7 +199,12 @@ impl Sandbox {
             // The stubs are not working nodes, so a failed run (1) or an aborted run (255) also means that the
             // arguments were accepted.
             Some(0 | 1 | 255) => Ok(()),
-            Some(USAGE_ERROR) if error.contains("cannot simulate here") => Ok(()),
+            // Some commands need simulation, which macOS and some containers lack.
+            Some(USAGE_ERROR)
+                if SupervisedHost::check_available().is_err() && error.contains("simulat") =>
+            {
+                Ok(())
+            }
             _ => Err(format!("{}: {error}", output.status)),
         }
     }
