@@ -1,6 +1,6 @@
 //! The workload: operations, client and checker.
 
-use eddy::check::findings::{Example, Findings, place, to_edn};
+use eddy::check::findings::{Example, Findings, cite_without_process, to_edn};
 use eddy::check::{Analysis, Finding, Verdict};
 use eddy::edn::Value;
 use eddy::generator::{AnyThread, Invocation, Stagger};
@@ -92,7 +92,7 @@ impl Workload for Bank {
                 let text = format!(
                     "{} adds up to {sum}, not {total} ({})",
                     read.value,
-                    place(read)
+                    cite_without_process(read)
                 );
                 wrong.push(Example::new(text, [read.index]));
             }
