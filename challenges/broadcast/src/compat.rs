@@ -1,28 +1,30 @@
 //! Public items that are kept for backward compatibility. Neither the lesson nor the binary uses them.
 //!
-//! Callers may match on [`Strategy`] exhaustively, so new strategies go into [`Variant`].
+//! Adding a variant to [`Strategy`] would break callers that match on it exhaustively. New strategies are therefore
+//! added only to [`Variant`].
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use crate::Variant;
 
-/// The steps of the lesson and the hardened solution. [`Variant`] has these and the one-file solution.
+/// A broadcast strategy: either a step of the lesson or the hardened (fault-tolerant) solution. [`Variant`] offers the
+/// same strategies and a few more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send each value to all neighbors once. Wrong: a lost message loses the value.
+    /// Send each value to all neighbors once. Wrong: a lost message is never retried.
     Flood,
     /// Retry each message until it is acknowledged.
     Retry,
-    /// Use a star topology instead of the grid.
+    /// Use a star topology, with one central hub, instead of Maelstrom's grid.
     Star,
-    /// Use a tree topology, a variant of the star.
+    /// Use a tree topology instead of the star.
     Tree,
     /// Collect values for 200 ms and send them as a batch.
     Batches,
-    /// Time each batch to arrive just before the hub sends its own.
+    /// Send each batch so that it reaches the hub just before the hub forwards its next batch.
     Timed,
-    /// Gossip in rounds, without separate acknowledgements or a fixed hub.
+    /// Gossip in rounds, with no separate acknowledgements and no fixed hub.
     Rounds,
 }
 
@@ -55,7 +57,7 @@ pub mod flood {
         Topology,
         /// A tree with four children per node.
         Tree,
-        /// A star around the first node of the list.
+        /// A star with the cluster's first node at its center.
         Star,
     }
 
@@ -63,8 +65,8 @@ pub mod flood {
     pub struct Flood;
 
     impl Flood {
-        /// Creates a node. `retries` applies only to `Graph::Topology`. With a tree or a star, the node always retries
-        /// until it gets an acknowledgement.
+        /// Creates a node. With `Graph::Topology`, `retries` determines whether the node retries unacknowledged
+        /// messages. With a tree or a star, the node always retries them.
         #[allow(clippy::new_ret_no_self, reason = "a rename would break callers")]
         pub fn new(cx: &Context, graph: Graph, retries: bool) -> AnyNode {
             let strategy = match graph {

@@ -1,9 +1,9 @@
-//! Challenges 3a to 3e: every value sent to one node must reach all nodes.
+//! Challenges 3a to 3e: a client sends a value to one node, and that value must reach all nodes.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] contains the lesson's other implementations: `flood`, `retry`, `gossip`, `star`, `tree`, `batches` and
-//!   `timed`.
-//! - [`hardened`] contains [`Broadcast`], the default solution, which builds on the [`dissemination`] crate.
+//! - [`steps`] contains the other implementations that the lesson (`README.md`) presents: `flood`, `retry`, `gossip`,
+//!   `star`, `tree`, `batches` and `timed`.
+//! - [`hardened`] contains the default solution, [`Broadcast`]. It builds on the [`dissemination`] crate.
 
 pub mod hardened;
 pub mod steps;

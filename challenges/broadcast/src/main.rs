@@ -1,4 +1,4 @@
-//! The `broadcast` binary, which runs a step of the lesson, the one-file solution or the hardened solution.
+//! The `broadcast` binary. It runs one of the lesson's steps, the one-file solution or the hardened (final) solution.
 
 use std::process::ExitCode;
 
@@ -9,10 +9,10 @@ use glomers::run;
 /// Challenges 3a to 3e: a node that broadcasts every value to all other nodes.
 #[derive(Parser)]
 struct Arguments {
-    /// The step of the lesson or the solution to run. The default is the hardened solution.
+    /// Which lesson step or solution to run. The default, `rounds`, is the hardened solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Variant,
-    /// The trade-off between message count and latency. Used by --strategy rounds.
+    /// The trade-off between message count and latency. Applies only to --strategy rounds.
     #[arg(long, value_enum, default_value = "balanced")]
     profile: Profile,
 }
@@ -29,6 +29,7 @@ enum Profile {
 
 fn main() -> ExitCode {
     let Arguments { strategy, profile } = Arguments::parse();
+    // The batching windows limit how long a node may delay a value before sending it.
     let windows = match profile {
         Profile::Frugal => Windows::frugal(),
         Profile::Balanced => Windows::balanced(),

@@ -1,26 +1,26 @@
-//! Broadcast in one file: a star, with batches and piggybacked acknowledgements.
+//! Broadcast in one file, with a star topology, batches and piggybacked acknowledgements.
 //!
-//! The first node is the *hub*, and the others are *leaves*. A leaf sends each new value to the hub
-//! at once. The hub sends every leaf one batch of values per *round*, a fixed interval. A value thus
-//! takes at most two hops and one round, and a higher load does not add messages from the hub.
+//! The first node is the *hub*, and the others are *leaves*. A leaf sends each new value to the hub at once. The hub
+//! sends every leaf one batch of values per *round*, a fixed interval. A value is thus delayed by at most two network
+//! hops plus one round. A higher load makes the hub's batches larger, but not more frequent.
 //!
-//! There is only one kind of message between nodes. A node appends the values that it must pass on
-//! to a log. Each [`Batch`] carries the part of that log that the receiver has not acknowledged,
-//! and acknowledges the receiver's log in turn. The next batch thus replaces a lost one.
+//! Each node keeps a *log* of the values that it must forward. Nodes exchange only one kind of message, the [`Batch`].
+//! A batch carries all values in the sender's log that the receiver has not acknowledged. It also acknowledges the
+//! values from the receiver's log. If a batch is lost, the next batch carries the same values again.
 //!
-//! This survives partitions and lost, duplicated or reordered messages. It does not survive a crash,
-//! because values are only in memory. While the hub is unreachable, values wait at their leaves.
+//! This design tolerates partitions and lost, duplicated or reordered messages. It does not tolerate a crash, because
+//! values are stored only in memory. While the hub is unreachable, each leaf holds on to its new values.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use glomers::prelude::*;
 
-/// The time between the hub's batches. A longer round saves messages, but challenge 3d allows only
-/// 600 ms for one round and two hops of 100 ms. This leaves 50 ms for a busy machine.
+/// The time between the hub's batches. A longer round saves messages, but challenge 3d limits the latency to 600 ms.
+/// One round and two hops of 100 ms add up to 550 ms, so there is a margin of 50 ms for a busy machine.
 const ROUND: Duration = Duration::from_millis(350);
 
-/// The time between the batches of a leaf that has no new values. A longer interval delays repairs.
-/// Below one round plus two hops, a leaf would resend values whose acknowledgement is on its way.
+/// The time between a leaf's retries. A longer interval slows recovery from lost messages. If the interval were shorter
+/// than one round plus two hops, a leaf would resend values whose acknowledgement is still on its way.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
@@ -48,7 +48,7 @@ pub struct Batch {
     values: Vec<i64>,
     /// The length of the sender's log.
     end: usize,
-    /// How many values of the receiver's log the sender has.
+    /// Acknowledges this many values from the receiver's log.
     ack: usize,
 }
 
@@ -57,9 +57,9 @@ pub struct Batch {
 struct Link {
     /// How many values of our log the neighbor has acknowledged.
     acked: usize,
-    /// How many values of the neighbor's log we have.
+    /// How many values of the neighbor's log we have received.
     received: usize,
-    /// Whether the neighbor has sent values since our last batch.
+    /// Whether we have yet to acknowledge values that the neighbor has sent.
     owes_ack: bool,
 }
 
@@ -67,7 +67,7 @@ struct Link {
 pub struct Broadcast {
     /// Every value that this node knows.
     seen: RefCell<BTreeSet<i64>>,
-    /// The values to pass on. The hub logs all values, and a leaf only its own clients' values.
+    /// The values to forward. The hub logs all values. A leaf logs only the values from its own clients.
     log: RefCell<Vec<i64>>,
     links: RefCell<BTreeMap<NodeId, Link>>,
 }
@@ -78,7 +78,7 @@ impl Node for Broadcast {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         Ok(match request {
-            // The star ignores the suggested topology.
+            // The nodes always form a star, so they ignore the suggested topology.
             Request::Topology => Some(Reply::TopologyOk),
             Request::Broadcast { message } => {
                 self.broadcast(message, cx);
@@ -99,7 +99,7 @@ impl Node for Broadcast {
         loop {
             let length = self.log.borrow().len();
             cx.sleep(interval).await;
-            // A leaf whose log has grown in the meantime has just sent a batch anyway.
+            // If a leaf's log grew during the sleep, `broadcast` has already sent a batch.
             if is_hub(cx) || self.log.borrow().len() == length {
                 self.flush(cx);
             }
@@ -140,11 +140,11 @@ impl Broadcast {
     fn receive(&self, batch: Batch, cx: &Context) {
         let mut links = self.links.borrow_mut();
         let link = links.entry(cx.sender().into()).or_default();
-        // A batch starts at a position that we have acknowledged, so it never leaves a gap. Taking
-        // the maximum keeps a delayed batch from undoing a newer one.
+        // A batch starts within the part of the log that we already have, so we miss no values.
+        // `max` keeps a delayed batch from moving the counts backward.
         link.received = link.received.max(batch.end);
         link.acked = link.acked.max(batch.ack);
-        // An empty batch is not acknowledged, so an idle link falls silent.
+        // Do not acknowledge an empty batch, or two idle nodes would exchange batches forever.
         link.owes_ack |= !batch.values.is_empty();
 
         for value in batch.values {
@@ -160,7 +160,7 @@ fn is_hub(cx: &Context) -> bool {
     *cx.nodes()[0] == *cx.id()
 }
 
-/// Returns all leaves if this node is the hub, and otherwise just the hub.
+/// Returns this node's neighbors. The hub's neighbors are the leaves, and a leaf's only neighbor is the hub.
 fn neighbors(cx: &Context) -> &[NodeId] {
     if is_hub(cx) {
         cx.peers()

@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of `--strategy`, in the order in which the lesson presents them.
 
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ use crate::steps::timed::Timed;
 use crate::steps::tree::Tree;
 use crate::{Broadcast, Windows, simple};
 
-/// The time between two batches of the `batches` step. A value takes two hops of 100 ms and waits up to 200 ms before
-/// each, so it reaches all nodes within the 600 ms limit of challenge 3d.
+/// The interval between batches in the `batches` step. A value takes two hops of 100 ms each, and waits up to 200 ms
+/// before each hop. It therefore reaches all nodes within the 600 ms limit of challenge 3d.
 const BATCH_WINDOW: Duration = Duration::from_millis(200);
 
 /// A value of `--strategy`: a step of the lesson, or one of the two solutions.
@@ -29,17 +29,17 @@ pub enum Variant {
     Retry,
     /// Send all values to three random peers, every 150 ms.
     Gossip,
-    /// Use a star topology instead of the grid.
+    /// Relay all values through one hub node (a star topology).
     Star,
-    /// Use a tree topology, a variant of the star.
+    /// Use a tree topology instead of the star.
     Tree,
     /// Collect values for 200 ms and send them as a batch.
     Batches,
     /// The one-file solution: a star, with batches and piggybacked acknowledgements.
     Simple,
-    /// Time each batch to arrive just before the hub sends its own.
+    /// Schedule each batch to reach the hub just before the hub's next batch leaves.
     Timed,
-    /// The hardened solution: timed rounds over a star whose hub can be replaced.
+    /// The hardened solution: scheduled batches, in a star whose hub can be replaced.
     Rounds,
 }
 

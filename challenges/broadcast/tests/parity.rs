@@ -1,5 +1,7 @@
-//! Tests that simulation and real processes give the same verdict for the same options. `make bench ARGS=parity`
-//! compares the metrics of the two modes. This test does not, because the metrics depend on the machine's load.
+//! Tests that a solution gets the same verdict whether its nodes are simulated or run as real processes.
+//!
+//! The test does not compare metrics, because they depend on the machine's load. To compare metrics, run
+//! `make bench ARGS=parity`.
 
 use broadcast::Variant;
 use eddy_bench::Test;

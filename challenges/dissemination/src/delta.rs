@@ -1,11 +1,14 @@
-//! Delta intervals let two nodes track each other's logs without listing every origin (publishing node) in each
-//! message.
+//! Tracks which items two nodes have exchanged. An item's *origin* is the node that published it. This module uses
+//! *delta intervals*, so that a message does not have to name every origin.
 //!
-//! A node keeps one log of items per origin, and numbers the changes to its logs as *versions*. A message covers the
-//! changes since a version that the receiver should already hold in full. It either *carries* each new item, or only
-//! *lists* the item's number. The receiver reports the latest version that it actually holds in full. That version is
-//! the *base* for later messages. The size of a message therefore depends on what has changed, not on the number of
-//! nodes. This follows Almeida, Shoker and Baquero, "Delta state replicated data types" (2018), section 6.
+//! A node keeps one log per origin, in which the items are numbered. The node also counts the changes to its logs, and
+//! that count is the node's *version*. Each message covers an interval of the sender's versions. For each item that was
+//! added in that interval, the message either *carries* the item itself, or only *lists* the item's number.
+//!
+//! The receiver holds a version *in full* once it has all items that the sender had at that version. It reports the
+//! latest such version, called the *base*, so later messages need to cover only newer changes. The size of a message
+//! therefore depends on what has changed, not on the number of nodes. The design follows Almeida, Shoker and Baquero,
+//! "Delta state replicated data types" (2018), section 6.
 //!
 //! A base is valid only until either node restarts. The first message after a restart begins at version 0, so it covers
 //! everything.
@@ -36,21 +39,24 @@ impl From<Interval> for (u64, u64) {
     }
 }
 
-/// Tracks how much of this node's logs a peer holds.
+/// Tracks how much of this node's logs a peer holds. A `Vector` represents a set of items: it maps each origin to the
+/// highest item number in the set.
 #[derive(Debug, Default)]
 pub(crate) struct SendState {
-    /// The latest version that the peer has acknowledged in full.
+    /// The latest version that the peer has acknowledged holding in full.
     pub(crate) acked_version: u64,
     /// The version that the peer will hold in full once all in-flight messages have arrived.
     pub(crate) sent_version: u64,
-    /// A cache of the last scan for items to send: the peer needs nothing from this node between `sent_version` and
-    /// this version. The peer either sent those items itself or receives them by another route.
+    /// This node's version when it last scanned its logs and found nothing to send to the peer. The next scan can skip
+    /// all items up to this version, because the peer either sent them itself or receives them by another route.
     pub(crate) scanned_version: u64,
-    /// Items newer than version `acked_version` that the peer is known to hold, because it sent or listed them.
+    /// The items that the peer is known to hold because it sent or listed them. Only items added after `acked_version`
+    /// are tracked.
     pub(crate) reported_items: Vector,
-    /// Items newer than version `sent_version` that are in flight to the peer.
+    /// The items that are in flight to the peer. Only items added after `sent_version` are tracked.
     pub(crate) in_flight: Vector,
-    /// Whether the peer may have missed items that were sent to it directly, bypassing this node.
+    /// Whether the peer may have missed items that other nodes sent to it directly. If so, this node must send those
+    /// items too.
     pub(crate) direct_may_be_lost: bool,
 }
 
@@ -63,7 +69,7 @@ impl SendState {
         }
     }
 
-    /// Records that the peer holds everything up to a version.
+    /// Records that the peer holds `acked_version` in full.
     pub(crate) fn acknowledge<T: Item>(&mut self, acked_version: u64, logs: &Logs<T>) {
         let acked_version = acked_version.min(logs.version());
         if acked_version > self.acked_version {
@@ -78,7 +84,7 @@ impl SendState {
         }
     }
 
-    /// Assumes that all unacknowledged items were lost, so that they are sent again.
+    /// Treats all unacknowledged items as lost, so that they will be sent again.
     pub(crate) fn rewind(&mut self) {
         self.sent_version = self.acked_version;
         self.scanned_version = 0;
@@ -86,14 +92,15 @@ impl SendState {
         self.direct_may_be_lost = true;
     }
 
-    /// Rewinds to `peer_version`, the latest version that the peer holds in full. That version can be lower than
-    /// `acked_version`: a delayed message from before this node's restart makes the peer discard its state.
+    /// Rewinds to `peer_version`, the base that the peer has just reported. That base can be lower than
+    /// `acked_version`. This happens if a delayed message from before this node's restart reaches the peer, and makes
+    /// the peer reset its base.
     pub(crate) fn rewind_to(&mut self, peer_version: u64) {
         self.acked_version = self.acked_version.min(peer_version);
         self.rewind();
     }
 
-    /// Records that everything up to a version is in flight.
+    /// Records that all changes up to `version` have been sent to the peer.
     pub(crate) fn mark_all_sent(&mut self, version: u64) {
         self.sent_version = version;
         self.in_flight = Vector::default();
@@ -106,25 +113,26 @@ impl SendState {
 pub(crate) struct ReceiveState {
     /// The latest version of the peer's logs that this node holds in full.
     pub(crate) base: u64,
-    /// Whether the peer has sent a message that covers everything it holds.
+    /// Whether the peer has sent a message that starts at version 0, and so describes all of the peer's logs.
     pub(crate) has_reported_logs: bool,
-    /// Messages whose interval starts after `base`, or that list items that this node is still missing.
+    /// The received messages that cannot advance `base` yet.
     gaps: Vec<Gap>,
-    /// Whether the peer's latest message refers to an earlier incarnation of this node (one from before a restart).
+    /// Whether the peer's latest message refers to an earlier incarnation of this node. Each restart begins a new
+    /// incarnation.
     has_incarnation_mismatch: bool,
 }
 
-/// A message that cannot advance the base yet, because this node is missing some of the message's items or earlier
-/// items.
+/// A record of a received message that cannot advance the base yet. Either the message's interval starts after the
+/// base, or this node is still missing an item that the message listed or carried.
 #[derive(Debug)]
 struct Gap {
     versions: Interval,
-    /// The items that the message carried or listed, as the highest item number for each origin.
+    /// For each origin, the highest item number that the message carried or listed.
     items: Vec<(Origin, u64)>,
 }
 
-/// The maximum number of gaps tracked per peer. Excess gaps can be dropped, because a repair requests everything since
-/// the base.
+/// The maximum number of gaps tracked per peer. Dropping a gap is safe, because this node repairs gaps by asking the
+/// peer for everything since the base.
 const MAX_GAPS: usize = 64;
 
 impl ReceiveState {
@@ -140,7 +148,7 @@ impl ReceiveState {
         self.close_gaps(logs);
     }
 
-    /// Records out-of-order items from a message that has no version interval.
+    /// Records a gap for items that arrived out of order, in a message without a version interval.
     pub(crate) fn record_out_of_order(&mut self, items: Vec<(Origin, u64)>) {
         let versions = Interval::default();
         self.gaps.push(Gap { versions, items });
@@ -156,6 +164,8 @@ impl ReceiveState {
             let base = self.base;
             let is_closed = |gap: &Gap| {
                 let Interval { after, upto } = gap.versions;
+                // A gap is closed if the base has reached the end of the gap's interval. It is also closed if the base
+                // has reached the start of the interval and this node holds all of the gap's items.
                 (1..=base).contains(&upto) || after <= base && gap.items.iter().all(is_held)
             };
             let Some(index) = self.gaps.iter().position(is_closed) else {
@@ -171,8 +181,8 @@ impl ReceiveState {
         self.has_incarnation_mismatch = has_incarnation_mismatch;
     }
 
-    /// Returns whether this node may lack something that the peer holds. An incarnation mismatch counts as a gap,
-    /// because the peer then assumes that this node still has the items from before its restart.
+    /// Returns whether this node may lack something that the peer holds. An incarnation mismatch counts as a gap: the
+    /// peer has not noticed this node's restart, so it assumes that this node still has its old items.
     pub(crate) fn has_gaps(&self) -> bool {
         self.has_incarnation_mismatch || !self.gaps.is_empty()
     }

@@ -1,12 +1,14 @@
-//! Sends items between the groups of a large cluster, directly from hub to hub. Each group has one hub, and the hubs
-//! form a second star around the *root* hub.
+//! Sends items (published values) between the groups of a large cluster, directly from hub to hub.
 //!
-//! Whenever a hub sends its group's new items to the root, it also sends them to the hubs of all other groups. These
-//! direct messages carry only items, and their receivers do not confirm them. The root's periodic messages (rounds)
-//! account for all items, but list the directly sent items by number instead of carrying them. A hub can therefore
-//! detect missing items and request them from the root.
+//! The nodes of each group form a star around one node, the group's *hub*. The hubs in turn form a star around the
+//! *root* hub. The node that published an item is the item's *origin*.
 //!
-//! The hub of a group is its first node, unless the root announces a different hub.
+//! Whenever a hub sends its group's new items to the root, it also sends them directly to the hubs of all other groups.
+//! These direct messages carry only items and are not acknowledged. The root's periodic messages do not repeat the
+//! directly sent items, but they do list the numbers of those items. A hub can therefore detect missing items and
+//! request them from the root.
+//!
+//! By default, the first node of a group is its hub. After a failover, the root announces the group's new hub.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +19,8 @@ use crate::star::{Level, StarNode};
 use crate::vector::Origin;
 
 impl<T: Item> StarNode<T> {
-    /// Sends this group's new items to the hubs of all other groups. Skips the hub that this hub follows (normally the
-    /// root), which receives the items in a regular, confirmed message.
+    /// Sends this group's new items directly to the hubs of the other groups. Skips the upstream hub (`self.hub`,
+    /// normally the root), which already receives the items in an acknowledged message.
     pub(crate) fn send_group_items_to_hubs(&mut self) {
         let version = self.logs.version();
         let previous_version = std::mem::replace(&mut self.exchange.sent_version, version);
@@ -31,6 +33,8 @@ impl<T: Item> StarNode<T> {
         let mut messages = Vec::new();
         let mut remaining_capacity = 0;
         for origin in changed_origins {
+            // Items are numbered per origin. A `run` is a range of consecutive items, and `upto` is its last item
+            // number.
             let mut sent_upto = self.logs.upto_at(origin, previous_version);
             while let Some(run) = self.logs.read_run(origin, sent_upto, MAX_ITEMS) {
                 sent_upto = run.upto;
@@ -72,8 +76,9 @@ impl<T: Item> StarNode<T> {
         self.exchange.failover_hubs = replacements;
     }
 
-    /// Returns the hubs of every group that has failed over, meaning that a node other than its first acts as a hub.
-    /// Only hubs that follow this node (use it as their root) are included. The list is empty as long as no node fails.
+    /// Returns the current hubs of the groups that have failed over. A group has failed over if any of its nodes other
+    /// than the first node acts as a hub. The list includes only hubs that use this node as their root, and it stays
+    /// empty until a node fails.
     pub(crate) fn failover_hubs(&self) -> Vec<usize> {
         let follower_hubs = || self.served_peers(Level::Hubs);
         let replacements = follower_hubs().filter(|&hub| !self.groups.is_first(hub));
@@ -85,10 +90,11 @@ impl<T: Item> StarNode<T> {
         follower_hubs().filter(is_in_failed_over_group).collect()
     }
 
-    /// Records which of the items received from node `from` that node also sends directly to others. With
-    /// `Windows::direct` set, these are the items that it published itself. Otherwise they are its group's items,
-    /// provided that it is the hub of another group. `items` holds the highest item number for each origin (publishing
-    /// node).
+    /// Handles items that arrived from node `from`, and marks those that `from` also sends directly to other nodes.
+    /// `items` holds the highest received item number for each origin.
+    ///
+    /// If `Windows::direct` is set, every node sends its own items directly. Otherwise, only hubs send directly: each
+    /// hub sends its group's items to the other groups.
     pub(crate) fn record_direct_items(&mut self, from: usize, items: &[(Origin, u64)]) {
         let is_direct = |origin: Origin| match self.windows.direct {
             Some(_) => origin.node == from,

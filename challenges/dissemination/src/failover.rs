@@ -1,11 +1,12 @@
-//! Failure detection and failover. An unresponsive peer is suspected and probed periodically. If that peer was this
-//! node's hub (the center of the star), this node chooses a new hub.
+//! Failure detection and failover. The nodes form a star, and the node at its center is the *hub*. This node suspects
+//! an unresponsive peer, and probes it periodically. If that peer was this node's hub, this node chooses a new hub.
 //!
-//! A *probe* is a message that requests an immediate answer. A peer that fails to confirm a message and two probes is
-//! suspected until it confirms a message again.
+//! A *probe* is a message that requests an immediate answer. If a peer does not confirm (acknowledge) a message, this
+//! node sends it two probes. If the peer does not confirm those either, it is *suspected* until it confirms a message
+//! again.
 //!
-//! Nodes are ranked in the order in which they become hubs, so a higher-ranked node is a preferred hub. A large cluster
-//! is divided into groups, each with its own hub. Those hubs use the highest-ranked hub, the *root*, as their own hub.
+//! All nodes have a fixed rank, and higher-ranked nodes are preferred as hubs. A large cluster is divided into groups,
+//! each with its own hub. The highest-ranked of these hubs is the *root*, and serves as the hub of the other hubs.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use crate::star::{StarNode, is_due};
 const CONFIRMATION_VALID_FOR: Duration = Duration::from_secs(2);
 
 impl<T: Item> StarNode<T> {
-    /// Marks a peer as suspected until it answers.
+    /// Marks a peer as suspected. If the peer was this node's hub, switches to a new hub.
     pub(crate) fn suspect(&mut self, peer: usize, now: Instant) {
         let previous_hub = self.hub();
         let link = &mut self.links[peer];
@@ -33,8 +34,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Replaces an unreachable hub with the next candidate. That candidate may be unreachable too, so the number of
-    /// candidates probed at once doubles with each consecutive failure.
+    /// Switches to the next hub candidate, after the previous hub has become unreachable. That candidate may be
+    /// unreachable too, so each consecutive failure doubles the number of candidates that are probed at once.
     fn follow_next_hub(&mut self, now: Instant) {
         let probe_count = 1 << self.consecutive_hub_failures.min(10);
         self.consecutive_hub_failures += 1;
@@ -51,9 +52,10 @@ impl<T: Item> StarNode<T> {
         self.schedule_send_to_hub(now);
     }
 
-    /// Completes the switch to a newly chosen hub, such as a preferred hub that has become reachable again. Sends the
-    /// new hub the items that it lacks, and notifies the previous hub.
+    /// Completes a change of hub, for example after a higher-ranked hub has become reachable again. Sends the new hub
+    /// the items that it lacks, and notifies the previous hub.
     pub(crate) fn change_hub(&mut self, previous_hub: usize, now: Instant) {
+        // Treat the unsent items as if they had already been waiting, so that they are sent soon.
         self.uplink.waiting_since = now.checked_sub(self.assumed_wait_after_reconnect());
         self.send_missing_items(self.hub(), ExpectedReply::Confirmation, now);
         if previous_hub != self.me {
@@ -62,9 +64,14 @@ impl<T: Item> StarNode<T> {
         self.discard_timetable();
     }
 
-    /// Probes this node's hub if a message shows that its sender, `from`, has failed over: the sender ranks below that
-    /// hub but acts as a hub itself, or the sender has chosen this node as its hub. In both cases the sender cannot
-    /// reach this node's hub, so the hub may be down.
+    /// Probes this node's hub if the peer `from`, which has just sent a message, appears to have failed over.
+    ///
+    /// There are two signs of a failover:
+    ///
+    /// - The peer acts as a hub, although this node's hub has a higher rank.
+    /// - The peer has chosen this node as its hub, although this node is not a hub.
+    ///
+    /// In both cases, the peer cannot reach this node's hub, so that hub may be down.
     pub(crate) fn probe_hub_if_peer_failed_over(&mut self, from: usize, now: Instant) {
         let hub = self.hub();
         let sender_hub = self.hub_of(from);
@@ -73,8 +80,8 @@ impl<T: Item> StarNode<T> {
             sender_hub == from || in_same_group(from, self.me) && !in_same_group(sender_hub, from);
         let sender_is_rival_hub =
             sender_is_hub && self.groups.precedes(hub, from) && hub != self.me;
-        // In a large cluster, a node sends so rarely that it may be slow to notice a dead hub. A peer that has already
-        // noticed switches to the next candidate, which may be this node.
+        // In a large cluster, this node sends messages so rarely that it may be slow to notice a dead hub. A peer that
+        // notices earlier switches to the next hub candidate, which may be this node.
         let sender_failed_over_to_me =
             self.groups.has_multiple_groups() && sender_hub == self.me && !self.is_hub();
         let link = &self.links[hub];
@@ -103,9 +110,12 @@ impl<T: Item> StarNode<T> {
 
     /// Returns the time at which to probe a suspected peer, or `None` if this node does not probe that peer.
     ///
-    /// A lower-ranked peer is probed if this node would act as its hub. A higher-ranked peer is probed in three cases:
-    /// this node has no higher-ranked hub, the peer is the hub of this node's hub (so it is evidently alive), or this
-    /// node is the hub of the peer's group.
+    /// This node probes a lower-ranked peer if this node would be that peer's hub. It probes a higher-ranked peer in
+    /// any of three cases:
+    ///
+    /// - This node has no hub that ranks above it.
+    /// - The peer is the hub of this node's hub, so the peer is evidently alive.
+    /// - This node is acting as the hub of the peer's group.
     pub(crate) fn next_suspect_probe_at(&self, peer: usize) -> Option<Instant> {
         let suspicion = self.links[peer].suspicion()?;
         let hub = self.hub();

@@ -1,14 +1,14 @@
-//! Divides the nodes of a cluster into groups, each with one hub that relays the group's messages.
+//! Divides the nodes of a cluster into groups. One node in each group, the *hub*, relays the group's messages.
 //!
-//! A small cluster is a single group. A larger cluster is divided into about √N groups of about √N consecutive nodes,
-//! so that no node exchanges messages with more than about 2√N others.
+//! A small cluster is a single group. A larger cluster of N nodes is divided into about √N groups of about √N
+//! consecutive nodes. No node then exchanges messages with more than about 2√N other nodes.
 
 use std::ops::Range;
 
 use crate::Windows;
 
-/// The maximum number of nodes that one hub serves. If the hub exchanges a batch with each of them every 385 ms, it
-/// handles 330 messages per second.
+/// The size of the largest cluster that needs only one hub. With `Windows::balanced`, the hub exchanges two messages
+/// with each node every 385 ms. For 64 nodes, that is about 330 messages per second.
 const MAX_STAR_SIZE: usize = 64;
 
 /// The assignment of nodes to groups. A node is identified by its index in the cluster's node list.
@@ -20,8 +20,8 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
-    /// Divides `node_count` nodes into groups. If `windows` enables direct sending from node to node, all nodes form a
-    /// single group, because the hub is then needed only to repair losses.
+    /// Divides `node_count` nodes into groups. `windows` holds the batching settings. If `windows.direct` is set, nodes
+    /// send directly to each other, and the hub only repairs losses. A cluster of any size is then a single group.
     pub(crate) fn new(node_count: usize, windows: Windows) -> Self {
         let is_single_group = node_count <= MAX_STAR_SIZE || windows.direct.is_some();
         let group_size = if is_single_group {
@@ -60,7 +60,7 @@ impl Groups {
         self.group_of(a) == self.group_of(b)
     }
 
-    /// Returns the first node of a group. That node is the group's hub unless it fails.
+    /// Returns the first node of a group. If no node has failed, the first node is the group's hub.
     pub(crate) fn first_node(&self, group: usize) -> usize {
         group * self.group_size
     }
@@ -81,8 +81,8 @@ impl Groups {
         first..(first + self.group_size).min(self.node_count)
     }
 
-    /// Returns the hub that `node` uses when there are no failures. That is the first node of its group, except that
-    /// the first nodes themselves use node 0.
+    /// Returns the hub that `node` uses when there are no failures. The first node of each group uses node 0. Every
+    /// other node uses the first node of its group.
     pub(crate) fn default_hub(&self, node: usize) -> usize {
         if self.is_first(node) {
             0
@@ -91,19 +91,19 @@ impl Groups {
         }
     }
 
-    /// Returns whether `a` precedes `b` in the order in which nodes become hubs. Nodes are ordered by their position
-    /// within their group, and then by group.
+    /// Returns whether `a` precedes `b` in the order of succession for hubs. Nodes are compared first by their position
+    /// within their group, and then by group number.
     pub(crate) fn precedes(&self, a: usize, b: usize) -> bool {
         self.rank(a) < self.rank(b)
     }
 
-    /// Returns the node's position within its group, and its group.
+    /// Returns `(position within the group, group number)` for a node.
     fn rank(&self, node: usize) -> (usize, usize) {
         (node % self.group_size, node / self.group_size)
     }
 
-    /// Returns a node's candidate hubs in order of preference: the preceding nodes of its own group, then the preceding
-    /// nodes of other groups.
+    /// Returns the nodes that may serve as the hub of `node`, in order of preference. These are the nodes that precede
+    /// `node` in the order of succession. Members of the same group as `node` come first.
     pub(crate) fn candidates(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
         let groups = *self;
         let (position, own_group) = groups.rank(node);
@@ -130,6 +130,7 @@ mod tests {
         for groups in [
             groups_for(1),
             groups_for(64),
+            // `Windows::swift` enables direct sending.
             Groups::new(1000, Windows::swift()),
         ] {
             assert!(!groups.has_multiple_groups());
@@ -155,6 +156,8 @@ mod tests {
     fn hub_candidates_start_with_own_group() {
         let groups = groups_for(100);
         assert_eq!(Vec::from_iter(groups.candidates(30)), [0, 10, 20]);
+        // The candidates for node 22 are nodes 20 and 21, the first nodes of the 9 other groups, the second nodes of
+        // those 9 groups, and nodes 2 and 12.
         assert_eq!(Vec::from_iter(groups.candidates(22)).len(), 2 + 9 + 9 + 2);
         let preferred = groups.candidates(22).take(5);
         assert_eq!(Vec::from_iter(preferred), [20, 21, 0, 10, 30]);

@@ -1,8 +1,8 @@
 //! Reliable broadcast: delivers every published item to all other nodes, in batches over a star topology.
 //!
-//! Broadcast, g-set, pn-counter and the transactional registers share this crate. A node
-//! [publishes](Dissemination::publish) items; every other node receives each of them once, in the order in which they
-//! were published, despite loss, duplication, reordering, partitions, and crashes of other nodes.
+//! A node [publishes](Dissemination::publish) items, and every other node receives each item once, in publication
+//! order. This guarantee holds despite lost, duplicated or reordered messages, network partitions, and crashes of other
+//! nodes. The solutions to `broadcast`, `g-set`, `pn-counter` and `txn-rw-register` all use this crate.
 //!
 //! ```no_run
 //! use dissemination::{Dissemination, Gossip, Windows};
@@ -45,20 +45,22 @@
 //!
 //! # How it works
 //!
-//! * Each publishing node, or *origin*, numbers its items, and every node keeps a copy of every origin's log. A
-//!   [`Vector`], with one number per origin, therefore describes what a node holds.
-//! * A node also numbers the changes to its logs as *versions*. A message between two nodes describes what has
-//!   changed since a version that both nodes hold.
+//! * Each publishing node, or *origin*, numbers its items and appends them to a log. Every node keeps a replica of
+//!   every origin's log. One item number per origin is therefore enough to describe what a node holds. These numbers
+//!   form a [`Vector`].
+//! * A node also numbers the changes to its logs, and calls these numbers *versions*. A message describes only what has
+//!   changed since a version that the receiver already has.
 //! * Items travel over a star. Each node sends its items to a central node, the *hub*, which forwards them to all nodes
-//!   in batches called *rounds*. A round is sent as soon as there is something to send, but at least [`Windows::round`]
-//!   after the previous round.
+//!   in batches called *rounds*. The hub sends a round as soon as it has something to send, but keeps its rounds at
+//!   least [`Windows::round`] apart.
 //! * The hub announces the time of its next round, and nodes schedule their messages to arrive just before that time.
-//! * Every message states which versions it covers, and echoes the latest timestamp that its sender has received over
-//!   the link. The echo confirms all messages up to that timestamp. A gap in the versions reveals a lost message, and
-//!   the receiver then requests the missing items.
-//! * When a link goes idle, one final confirmation is sent. In a cluster with several groups, that confirmation
-//!   requests an answer from the hub, so that a dead hub is detected.
-//! * A node that cannot reach the hub uses the next node in the cluster's node list as its hub.
+//! * Every message states which versions it covers. A gap in the versions reveals a lost message, and the receiver then
+//!   requests the missing items.
+//! * Every message also echoes the latest timestamp that its sender has received from the recipient. The echo
+//!   acknowledges all messages up to that timestamp.
+//! * When a link goes idle, a node sends one final acknowledgement. In a cluster with several groups (see below), the
+//!   hub must answer that acknowledgement. A missing answer reveals that the hub is dead.
+//! * If a node cannot reach the hub, it fails over to the next node in the cluster's node list.
 //! * A cluster of more than 64 nodes is divided into groups, each with its own hub. The hubs exchange the items
 //!   that their groups have published.
 //!
@@ -66,14 +68,14 @@
 //!
 //! Each module depends only on the modules listed before it:
 //!
-//! 1. Data: `vector` (version vectors), `log` (runs of items), `logs` (a node's storage), `delta` (delta intervals),
+//! 1. Data: `vector` (version vectors), `log` (ranges of items), `logs` (a node's storage), `delta` (delta intervals),
 //!    `gossip` (the message).
 //! 2. Peers: `groups` (group membership), `rtt` (round-trip times), `link` (per-peer state), `timers` (deadlines),
 //!    `timetable` (the hub's schedule).
 //! 3. The state machine: `star` (state), `hub` (hub selection), `pace` (round scheduling), `send` (message
 //!    composition), `exchange` (traffic between groups), `rounds` (fault-free delivery), `failover` (failure
 //!    detection), `repair` (retransmission), `protocol` (events and timers).
-//! 4. This module drives the state machine from a node's runtime.
+//! 4. The crate root (this file), which connects the state machine to the node's network and clock.
 
 mod delta;
 mod exchange;
@@ -113,16 +115,17 @@ use star::StarNode;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Windows {
     /// The interval between a hub's rounds, which is also the maximum batching delay. An item reaches all nodes within
-    /// this time plus two hops, or three hops in a cluster of more than 64 nodes. A round costs one message per node.
+    /// this interval plus two network hops (three hops in a cluster of more than 64 nodes). A round costs one message
+    /// per node.
     pub round: Duration,
-    /// If set, a node sends its items directly to all other nodes after this delay. Items then take one hop, at the
-    /// cost of one message per item per node, and rounds only repair losses. If `None`, all items travel through the
-    /// hub.
+    /// If set, a node waits this long and then sends its new items directly to all other nodes. An item then arrives in
+    /// one hop but costs one message per node. Rounds serve only to repair losses. If `None`, all items travel through
+    /// the hub.
     pub direct: Option<Duration>,
 }
 
 impl Windows {
-    /// Returns windows with rounds at this interval and no direct sending.
+    /// Returns windows with the given interval between rounds. All items travel through the hub.
     pub const fn every(round: Duration) -> Self {
         Self {
             round,
@@ -130,20 +133,21 @@ impl Windows {
         }
     }
 
-    /// Returns the windows that use the fewest messages to deliver within 2 seconds, at 100 ms per hop. With rounds
-    /// every 1.4 s and two hops, the maximum latency is 1.6 s and the median is 0.9 s.
+    /// Returns the windows that send the fewest messages and still deliver within 2 seconds, at 100 ms per hop. With
+    /// rounds every 1.4 s and two hops, the maximum latency is 1.6 s and the median is 0.9 s.
     pub const fn frugal() -> Self {
         Self::every(Duration::from_millis(1400))
     }
 
-    /// Returns windows that use few messages to deliver within 600 ms, at 100 ms per hop. With rounds every 385 ms and
-    /// two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling delays.
-    /// Each millisecond less would cost 0.2% more messages.
+    /// Returns windows that use few messages and deliver within 600 ms, at 100 ms per hop. With rounds every 385 ms and
+    /// two hops, the maximum latency is 585 ms. A longer interval would leave less than 15 ms for scheduling delays. A
+    /// shorter interval would cost about 0.2% more messages per millisecond saved.
     pub const fn balanced() -> Self {
         Self::every(Duration::from_millis(385))
     }
 
-    /// Returns windows that deliver within one hop plus 8 ms. Rounds only repair losses.
+    /// Returns windows that deliver within one hop plus 8 ms. Nodes send their items directly, and rounds serve only to
+    /// repair losses.
     pub const fn swift() -> Self {
         Self {
             round: Duration::from_secs(2),
@@ -181,10 +185,11 @@ impl<T: Item> Dissemination<T> {
         self.state_changed.notify_one();
     }
 
-    /// Handles a message from another node, and returns the new items. Each item is returned once, in the order in
-    /// which its origin published it. Items that this node has published since it last started are never returned.
+    /// Handles a message from another node, and returns the items that are new to this node. Each item is returned
+    /// once, in the order in which its origin published it. This node's own items are returned only if it published
+    /// them before a restart.
     ///
-    /// A message whose sender is not a node is ignored.
+    /// The message is ignored if `sender` is not another node of the cluster.
     pub fn handle(&self, sender: &str, gossip: Gossip<T>) -> Vec<(Origin, T)> {
         let mut state = self.state.borrow_mut();
         let from = node_index(self.cx.nodes(), sender);
@@ -212,7 +217,8 @@ impl<T: Item> Dissemination<T> {
         }
     }
 
-    /// Returns the origin under which this node publishes items. The origin changes when the node restarts.
+    /// Returns this node's origin, which identifies it as the publisher of its items. The node gets a new origin when
+    /// it restarts.
     pub fn origin(&self) -> Origin {
         self.state.borrow().origin
     }
@@ -223,8 +229,8 @@ impl<T: Item> Dissemination<T> {
     }
 }
 
-/// Returns the index of the named node in `nodes`. A name such as `n3` usually contains the index, so that position is
-/// checked first. Returns `None` if no node has this name.
+/// Returns the index of the node called `name`, or `None` if there is no such node. Node `n3` is usually at index 3, so
+/// this function tries the number in the name before it searches the list.
 fn node_index(nodes: &[NodeId], name: &str) -> Option<usize> {
     let has_name = |index: &usize| nodes.get(*index).is_some_and(|node| **node == *name);
     let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());

@@ -1,8 +1,11 @@
 //! The state that a node keeps for its link to each peer.
 //!
-//! Messages carry a *timestamp*, in milliseconds since their sender started. The receiver *confirms* a message by
-//! echoing its timestamp, which also yields a round-trip time. If a confirmation is overdue, the sender sends a
-//! *probe*, which requests an immediate answer.
+//! Each message carries a *timestamp*, which is the sender's uptime in milliseconds. The receiver *confirms* a message
+//! by echoing the timestamp. The echo also lets the sender measure the round-trip time. If a confirmation is overdue,
+//! the sender sends a *probe*, which is a message that requests an immediate answer.
+//!
+//! Nodes use the links to replicate *logs* of published items. Nodes form a star around a *hub*, which forwards their
+//! items in periodic batches called *rounds*.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -19,15 +22,16 @@ use crate::rtt::Rtt;
 pub(crate) struct Link {
     /// The peer's incarnation number, from its latest message. It changes when the peer restarts.
     pub(crate) incarnation: Option<u32>,
-    /// How much of this node's item logs the peer holds.
+    /// Tracks which of this node's items the peer already has.
     pub(crate) outgoing: SendState,
-    /// How much of the peer's item logs this node holds.
+    /// Tracks which of the peer's items this node already has.
     pub(crate) incoming: ReceiveState,
-    /// The version (change count) of this node's logs at the time of the last message to the peer.
+    /// The version of this node's logs when the last message to the peer was sent. The version increases whenever the
+    /// logs change.
     pub(crate) last_sent_version: u64,
-    /// The peer's hub (the center of its star), and the time at which the peer last reported it. Both are `None` until
-    /// the first report.
+    /// The node that the peer uses as its hub, or `None` if the peer has not reported a hub yet.
     pub(crate) hub: Option<usize>,
+    /// When the peer last reported its hub.
     pub(crate) hub_reported_at: Option<Instant>,
     pub(crate) rtt: Rtt,
     /// The peer's latest timestamp, and when it arrived.
@@ -36,9 +40,9 @@ pub(crate) struct Link {
     pub(crate) last_sent_timestamp: u64,
     /// The latest timestamp whose round-trip time has been measured.
     last_measured_timestamp: u64,
-    /// Messages to the peer that are not confirmed yet.
+    /// The sent messages that the peer has not confirmed yet.
     pub(crate) unconfirmed: Option<UnconfirmedMessages>,
-    /// Messages from the peer that this node has not confirmed yet.
+    /// The received messages that this node has not confirmed yet.
     pub(crate) owed_confirmation: Option<OwedConfirmation>,
     /// Whether the peer is waiting for an immediate answer.
     pub(crate) is_answer_owed: bool,
@@ -58,7 +62,8 @@ pub(crate) struct Links {
 }
 
 impl Links {
-    /// Returns the link to a peer, or `None` if the link has not been allocated.
+    /// Returns the link to a peer if the link is already allocated. Unlike mutable indexing, this never allocates a
+    /// link.
     pub(crate) fn get_allocated_mut(&mut self, peer: usize) -> Option<&mut Link> {
         self.by_peer.get_mut(&peer)
     }
@@ -89,13 +94,13 @@ pub(crate) enum PeerState {
     /// The peer is responding, as far as this node knows.
     #[default]
     Responsive,
-    /// The peer's confirmation is overdue. This node sends it only probes until it answers.
+    /// The peer's confirmation is overdue. Until the peer answers, this node sends it nothing but probes.
     Probing,
     /// The peer did not answer the probes.
     Suspected(Suspicion),
 }
 
-/// The probing state of a peer that is suspected because it does not answer.
+/// Records when a peer became suspected, and when to probe it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Suspicion {
     pub(crate) since: Instant,
@@ -113,9 +118,9 @@ impl Suspicion {
         suspicion.with_next_probe(now)
     }
 
-    /// Returns a copy with the next probe scheduled. The delay is a twentieth of the outage so far, clamped to between
-    /// 0.8 s and 10 s. The time to notice a recovery is thus proportional to the length of the outage, and a dead peer
-    /// costs few messages.
+    /// Returns a copy with the next probe scheduled. The delay is 1/20 of the time since the suspicion began, but at
+    /// least 0.8 s and at most 10 s. This node therefore notices the end of a short outage quickly, and wastes few
+    /// messages on a dead peer.
     pub(crate) fn with_next_probe(self, now: Instant) -> Self {
         const MIN_DELAY: Duration = Duration::from_millis(800);
         const MAX_DELAY: Duration = Duration::from_secs(10);
@@ -133,18 +138,20 @@ pub(crate) struct UnconfirmedMessages {
     /// The timestamps of the first and the last unconfirmed message.
     first_timestamp: u64,
     last_timestamp: u64,
-    /// The times at which the waits for the first and the last confirmation began.
+    /// When this node began to wait for the confirmation of the first unconfirmed message.
     pub(crate) first_at: Instant,
+    /// When the last unconfirmed message was sent.
     pub(crate) last_at: Instant,
-    /// The expected arrival time of the hub's round (periodic batch) that will confirm the first message. It is `None`
-    /// if the peer is not this node's hub, or if the time is unknown.
+    /// When the confirmation of the first message should arrive, if the peer is this node's hub. A hub sends
+    /// confirmations as part of its rounds. The value is `None` for any other peer, or if the time is unknown.
     pub(crate) round_at: Option<Instant>,
-    /// The number of unanswered probes, and the time at which the last one was sent.
+    /// The number of unanswered probes, and the time at which the last probe was sent.
     pub(crate) probe_count: u32,
     pub(crate) last_probe_at: Instant,
 }
 
-/// The arrival times of the first and last received messages that this node has not confirmed yet.
+/// Tracks the received messages that this node has not confirmed yet. The fields are the arrival times of the first and
+/// the last such message.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OwedConfirmation {
     pub(crate) first_at: Instant,
@@ -171,8 +178,8 @@ impl Link {
             .is_some_and(|unconfirmed| unconfirmed.probe_count > 0)
     }
 
-    /// Records a message's incarnation and timestamp. Returns false if the message is outdated, because a later message
-    /// from the same incarnation has already arrived.
+    /// Records the incarnation and the timestamp (`header.at`) of a received message. Returns false if the message is
+    /// outdated, because a later message from the same incarnation has already arrived.
     pub(crate) fn record_timestamp(&mut self, header: &Header, now: Instant) -> bool {
         let previous = self.incarnation.replace(header.incarnation);
         if previous.is_some_and(|previous| previous != header.incarnation) {
@@ -194,8 +201,10 @@ impl Link {
         self.last_sent_timestamp
     }
 
-    /// Computes a round-trip time in milliseconds from an echoed timestamp. `held_ms` is the time between the peer's
-    /// receipt of the timestamp and its echo. The peer repeats an echo until it receives a newer message, so this
+    /// Computes a round-trip time in milliseconds from an echoed timestamp. `held_ms` is how long the peer held the
+    /// timestamp before echoing it.
+    ///
+    /// The peer echoes the same timestamp until it receives a newer message. To avoid duplicate measurements, this
     /// returns `None` if the same or a later timestamp has already been measured.
     pub(crate) fn measure_rtt_ms(
         &mut self,
@@ -211,8 +220,8 @@ impl Link {
         Some(rtt_ms as f64)
     }
 
-    /// Records that a message with this timestamp needs a confirmation. `round_at` is the initial value of
-    /// [`UnconfirmedMessages::round_at`].
+    /// Records that the message with this timestamp needs a confirmation. If no earlier message is unconfirmed,
+    /// `round_at` is stored as [`UnconfirmedMessages::round_at`].
     pub(crate) fn expect_confirmation(
         &mut self,
         timestamp: u64,
@@ -236,7 +245,7 @@ impl Link {
         }
     }
 
-    /// Handles the confirmation that the message with this timestamp has arrived.
+    /// Records that the peer has confirmed the message with this timestamp.
     pub(crate) fn record_confirmation(&mut self, timestamp: u64, now: Instant) {
         let Some(unconfirmed) = &mut self.unconfirmed else {
             return;
@@ -296,7 +305,7 @@ mod tests {
         assert!(link.record_timestamp(&header(2, 3), now));
         assert!(
             link.outgoing.reported_items.is_empty(),
-            "a restarted peer holds nothing"
+            "a restarted peer has lost all its items"
         );
     }
 

@@ -1,8 +1,11 @@
-//! Defines the items that nodes publish, and the log segments in which they are sent.
+//! Defines the items that nodes publish, and the log segments that carry these items between nodes.
 //!
-//! Each origin (publishing node) numbers its items consecutively from 1. Every node holds a prefix of each origin's
-//! log, but drops an item once later items from the same origin supersede it. A *run* is a contiguous segment of a log.
-//! Because of dropped items, a run can skip numbers and still be complete.
+//! An *origin* is a node that publishes items. It gives its items consecutive sequence numbers, starting at 1, and
+//! these items form its *log*. Every node holds a prefix of each origin's log, but drops an item once later items from
+//! the same origin supersede it.
+//!
+//! A *run* is a segment of a log that covers a range of sequence numbers. Superseded items are left out, so the
+//! sequence numbers in a run may have gaps.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -21,7 +24,8 @@ pub trait Item: Clone + Serialize + DeserializeOwned + 'static {
     }
 }
 
-/// A contiguous segment of one origin's log. It contains the items numbered (`after`, `upto`], except superseded ones.
+/// A segment of one origin's log. It covers the sequence numbers from `after + 1` through `upto`, but omits superseded
+/// items.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Run<T> {
     pub(crate) origin: Origin,
@@ -36,7 +40,8 @@ struct WireRun<T> {
     origin: Origin,
     after: u64,
     items: Vec<T>,
-    /// The number of each item, and the run's `upto`. It is `None` if the run skips no number.
+    /// The sequence numbers of the items, and the run's `upto`. This is `None` if the run omits no items, because both
+    /// can then be derived from `after`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     numbers: Option<(Vec<u64>, u64)>,
 }

@@ -1,5 +1,8 @@
-//! Stores the item log of every origin (publishing node). Every node holds all logs, so any node can send missing items
-//! to any other.
+//! Stores one log of items for each *origin*. An origin is a node that publishes items, and a restarted node counts as
+//! a new origin. Every node holds all logs, so it can send missing items to any other node.
+//!
+//! The items of a log are numbered from 1. They are transferred in *runs*, which are contiguous segments of a log. A
+//! run covers the item numbers from `after` (exclusive) to `upto` (inclusive).
 
 mod table;
 
@@ -11,25 +14,25 @@ use crate::vector::{Origin, Vector};
 
 use table::{Log, Position, StoredItem, Table};
 
-/// The maximum number of out-of-order runs (log segments) buffered per origin. Further runs are dropped and requested
-/// again.
+/// The maximum number of out-of-order runs that are buffered per origin. Further runs are dropped and requested again.
 const MAX_OUT_OF_ORDER_RUNS: usize = 64;
 
 /// The logs of all origins.
 ///
-/// Every change to a log increments the *version*, a number that identifies the state of this node's logs in messages.
+/// Every change to any log increments a counter, the *version*. Messages use the version to refer to a state of this
+/// node's logs.
 pub(crate) struct Logs<T: Item> {
     logs: Table<T>,
-    /// For each node, the position of one of its logs in the table. A node starts a new log whenever it restarts, and
-    /// its other logs are linked from this one.
+    /// For each node, the table position of its most recently added log. A node starts a new log whenever it restarts,
+    /// so it can have several logs. `Log::other_incarnation` links the logs of one node into a list.
     by_node: Vec<Option<Position>>,
-    /// The position of the most recently changed log. It is the tail of a second linked list, which orders all logs by
-    /// last change.
+    /// The position of the most recently changed log. `Log::prev` and `Log::next` link all logs in the order of their
+    /// last change, and this log is the tail of that list.
     last_changed: Option<Position>,
-    /// For each origin and key (see [`Item::keys`]), the number of the latest item with that key. That item supersedes
-    /// the key in earlier items.
+    /// For each origin and key (see [`Item::keys`]), the number of the latest item with that key.
     latest_by_key: BTreeMap<(Origin, T::Key), u64>,
-    /// For each item with keys, how many of those keys have not been superseded yet.
+    /// Maps an origin and an item number to the number of *current* keys in that item. A key stops being current when a
+    /// later item has the same key. An item that loses its last current key is *superseded*, and is dropped.
     key_counts: BTreeMap<(Origin, u64), usize>,
     /// Runs that arrived out of order, keyed by origin and by `Run::after`.
     out_of_order_runs: BTreeMap<(Origin, u64), Run<T>>,
@@ -50,7 +53,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Returns the highest item number held for each origin.
+    /// Returns a version vector, which maps each origin to the highest item number in its log.
     pub(crate) fn vector(&self) -> Vector {
         let mut vector = Vector::default();
         for log in self.logs.iter() {
@@ -73,18 +76,18 @@ impl<T: Item> Logs<T> {
             .map(|position| &self.logs[position])
     }
 
-    /// Returns the current version; 0 if nothing is held.
+    /// Returns the current version, which is 0 if there are no logs yet.
     pub(crate) fn version(&self) -> u64 {
         self.version
     }
 
-    /// Returns the highest item number held for an origin, or 0 if there is none.
+    /// Returns the highest item number in an origin's log, or 0 if the origin has no log.
     pub(crate) fn upto(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.upto)
     }
 
-    /// Returns the highest item number that was held for an origin at `version`. If superseded items have been dropped
-    /// since that version, the result may be too low.
+    /// Returns the highest item number that an origin's log had at `version`. The result may be too low if superseded
+    /// items have been dropped since then.
     pub(crate) fn upto_at(&self, origin: Origin, version: u64) -> u64 {
         let Some(log) = self.get(origin).filter(|_| version > 0) else {
             return 0;
@@ -99,12 +102,12 @@ impl<T: Item> Logs<T> {
         last.map_or(0, |stored| stored.number)
     }
 
-    /// Returns the version of an origin's last change; 0 if nothing is held.
+    /// Returns the version at which an origin's log last changed, or 0 if the origin has no log.
     pub(crate) fn last_changed_version(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.changed_version)
     }
 
-    /// Returns the origins whose logs have changed since a version, ordered by last change.
+    /// Returns the origins whose logs have changed since `version`. The most recently changed log comes last.
     pub(crate) fn changed_since(&self, version: u64) -> impl Iterator<Item = Origin> {
         let log = |position: Position| &self.logs[position];
         let mut first = None;
@@ -119,8 +122,8 @@ impl<T: Item> Logs<T> {
             .map(move |position| log(position).origin)
     }
 
-    /// Returns the number of the origin's last item that has been sent directly to other nodes, instead of being
-    /// relayed through the central hub. Returns 0 if there is none.
+    /// Returns the number of the origin's last item that was sent directly, or 0 if there is none. A *direct* send goes
+    /// straight to the other nodes, instead of being relayed by the hub (the central node).
     pub(crate) fn direct_upto(&self, origin: Origin) -> u64 {
         self.get(origin).map_or(0, |log| log.direct_upto)
     }
@@ -133,7 +136,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Returns the number of items that are held.
+    /// Returns the total number of items in all logs.
     #[cfg(test)]
     pub(crate) fn item_count(&self) -> usize {
         self.logs.iter().map(|log| log.items.len()).sum()
@@ -151,7 +154,8 @@ impl<T: Item> Logs<T> {
         self.append_run(run, &mut Vec::new());
     }
 
-    /// Adds a run and any buffered runs that continue it. Appends each new item once, in order, to `new_items`.
+    /// Adds a run to its origin's log, followed by any buffered runs that continue it. If the run would leave a gap in
+    /// the log, buffers it instead. Appends each new item to `new_items`, once and in order.
     pub(crate) fn merge_run(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.after > self.upto(origin) {
@@ -183,7 +187,8 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Adds the new items of a run that overlaps or directly follows the log, and also appends them to `new_items`.
+    /// Appends a run's new items to the origin's log and to `new_items`. The run must overlap or directly follow the
+    /// log.
     fn append_run(&mut self, run: Run<T>, new_items: &mut Vec<(Origin, T)>) {
         let origin = run.origin;
         if run.upto == 0 {
@@ -205,8 +210,7 @@ impl<T: Item> Logs<T> {
         self.mark_changed(position);
     }
 
-    /// Marks a log as changed in the current version, and moves it to the tail of the list that is ordered by last
-    /// change.
+    /// Records that a log has changed in the current version, and moves it to the tail of the `last_changed` list.
     fn mark_changed(&mut self, position: Position) {
         let version = self.version;
         let log = &mut self.logs[position];
@@ -248,7 +252,7 @@ impl<T: Item> Logs<T> {
         }
     }
 
-    /// Records that one key of item `number` has been superseded, and drops the item if that was its last key.
+    /// Records that one key of item `number` is no longer current. Drops the item if that was its last current key.
     fn release_key(&mut self, position: Position, number: u64) {
         let log = &mut self.logs[position];
         let Entry::Occupied(mut count) = self.key_counts.entry((log.origin, number)) else {

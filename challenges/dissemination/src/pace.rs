@@ -1,22 +1,23 @@
-//! Schedules a hub's rounds. The hub is the center of the star, and a round is one batch of messages from the hub to
-//! the nodes that it serves.
+//! Schedules a hub's rounds. Nodes broadcast values, called *items*, through a central node, the *hub*. A *round* is
+//! one batch of messages from the hub to the nodes that it serves.
 //!
-//! A round is sent as soon as there is something to send, but at least [`Windows::round`] after the previous round. A
-//! single item is therefore not delayed at all. Under load, rounds are sent at a constant interval, and the hub
-//! announces the time of the next one.
+//! Scheduled rounds are normally at least [`Windows::round`] apart. An idle hub starts a round as soon as an item
+//! arrives, so a lone item is not delayed at all. A busy hub sends rounds at a constant interval, and each round
+//! announces the time of the next round. Each node then delays its items until just before that round.
 //!
-//! A large cluster is divided into groups, each with its own hub. A hub then has rounds at two *levels*: to the hubs of
-//! other groups, and to its own group. One hub, the *root*, announces a common time for the *exchange*, in which all
-//! hubs send to each other. Each hub sends to its group as soon as those messages have arrived. An item thus waits once
-//! and crosses three links.
+//! A large cluster is divided into groups, each with its own hub. A hub then sends two kinds of round, called *levels*:
+//! rounds to the other hubs, and rounds to its own group. The rounds between hubs all happen at the same time, and form
+//! an *exchange*. One hub, the *root*, announces that time. As soon as the exchange is complete, each hub sends a round
+//! to its own group. An item thus takes three hops, but waits only once, for the exchange.
 //!
-//! Three rules bound the total time that an item waits at its node and at the hub:
+//! Three rules limit how long an item waits, first at its node and then at the hub:
 //!
-//! * If an item reaches the hub too late for a round, it is *overdue*. It is sent in an extra round once it has waited
-//!   for `Windows::round` in total. The incoming message states how long the item has already waited.
-//! * After a partition heals, items from the other side are forwarded within 300 ms.
-//! * Until the hub has measured a steady latency, rounds are more frequent and are not announced, so no node delays its
-//!   items. This compensates for messages that take twice as long as usual while a cluster is starting.
+//! * An item is *overdue* if it reaches the hub too late for the round that it was meant for. Its message states how
+//!   long the item waited at its node. When the total wait reaches `Windows::round`, the hub sends an extra round.
+//! * After a partition heals, the hub forwards the items from the other side within 300 ms.
+//! * While a cluster is starting, messages can take twice as long as usual. To compensate, the hub sends rounds more
+//!   often until the measured latency is steady. The hub does not announce these rounds, so nodes send their items
+//!   immediately.
 //!
 //! [`Windows::round`]: crate::Windows::round
 
@@ -28,25 +29,27 @@ use crate::log::Item;
 use crate::star::{Level, StarNode};
 use crate::timetable::exchange_duration;
 
-/// The delay between a hub's startup and its first round. If a cluster starts under load, the delay batches the first
-/// items, which would otherwise cost a round of their own.
+/// The delay between a hub's startup and its first round. If a cluster starts under load, the delay lets items
+/// accumulate. Without the delay, the hub would spend a whole round on the first few items.
 const FIRST_ROUND_DELAY: Duration = Duration::from_millis(300);
 
-/// The maximum interval between rounds until the network has been measured. Even if each of an item's two hops takes
-/// 200 ms instead of 100 ms, the item is delivered within 590 ms.
+/// The maximum interval between rounds during the startup phase, which lasts until the latency is steady. With this
+/// interval, an item is delivered within 590 ms even if each of its two hops takes 200 ms instead of the usual 100 ms.
 const STARTUP_INTERVAL: Duration = Duration::from_millis(190);
 
-/// The number of short startup rounds after which a hub stops waiting for steady latency. These rounds take about 1.3 s
-/// in total. Without this limit, random latency would keep all rounds short.
+/// The maximum number of rounds that use `STARTUP_INTERVAL`. These rounds take about 1.3 s in total. Without this
+/// limit, a hub would use the short interval forever on a network whose latency never becomes steady.
 const STARTUP_ROUNDS: u32 = 6;
 
 /// An overdue item gets no extra round if the next scheduled round is due within this time.
 const OVERDUE_TOLERANCE: Duration = Duration::from_millis(30);
 
-/// The minimum delay before an extra round. Late messages often arrive together, so this lets them share one round.
+/// The minimum delay before an extra round. Overdue items often arrive close together, and the delay lets them share
+/// one round.
 const OVERDUE_DELAY: Duration = Duration::from_millis(5);
 
-/// If the network's jitter reaches this value, late messages are too common to get extra rounds.
+/// The jitter at which a hub stops sending extra rounds for overdue items. With this much jitter, too many items would
+/// be overdue.
 const MAX_JITTER: Duration = Duration::from_millis(100);
 
 /// The maximum time that items wait for a round after a partition heals. Nodes reconnect one at a time, so a shorter
@@ -69,14 +72,18 @@ impl<T: Item> StarNode<T> {
             Some(last_round_at) => self
                 .common_round_at(level, last_round_at)
                 .unwrap_or_else(|| last_round_at + self.interval(level)),
+            // With direct sending (`windows.direct`), items bypass the hub, and rounds only repair losses.
             None if self.windows.direct.is_some() => self.start,
             None => self.start + FIRST_ROUND_DELAY.min(self.windows.round),
         }
     }
 
-    /// Returns the time of the next round on the schedule that all hubs follow, if there is one.
+    /// Returns the time of the next round on the *common schedule*, which the root sets for all hubs. Returns `None` if
+    /// the common schedule does not apply to this round, or is not known yet.
     fn common_round_at(&self, level: Level, last_round_at: Instant) -> Option<Instant> {
         let lead = self.exchange_lead().filter(|_| !self.is_starting(level))?;
+        // `anchor` is the time of any one round on the schedule. This node is the root if it is its own hub. The other
+        // hubs learn the root's schedule from `uplink.timetable`.
         let anchor = match (level, self.hub == self.me) {
             (Level::Hubs, true) => return None,
             (Level::Group, true) => self.hub_rounds.last_round_at? + lead,
@@ -87,14 +94,15 @@ impl<T: Item> StarNode<T> {
         Some(next_scheduled_time(anchor, self.windows.round, earliest))
     }
 
-    /// Returns the minimum gap between two rounds. It keeps two rounds apart when the common schedule shifts.
+    /// Returns the minimum gap between two rounds. Without it, a shift in the common schedule could cause two rounds in
+    /// quick succession.
     fn min_round_gap(&self) -> Duration {
         self.windows.round / 4
     }
 
-    /// Returns the time of this hub's next round to other hubs. The round waits for the common schedule if that
-    /// schedule is current and no item is overdue. An earlier round would not deliver any item sooner, because the
-    /// other hubs forward items only on schedule.
+    /// Returns the time of this hub's next round to the other hubs. The round normally waits for the next common
+    /// exchange, because the other hubs would not forward its items any sooner. The round does not wait if an item is
+    /// overdue, or if the last schedule that the root announced has expired.
     pub(crate) fn next_exchange_at(&self, now: Instant) -> Instant {
         let is_timetable_current = self
             .uplink
@@ -112,8 +120,8 @@ impl<T: Item> StarNode<T> {
             .unwrap_or_else(|| self.earliest_round_at(Level::Hubs).max(now))
     }
 
-    /// Returns the time between this hub's round to the other hubs and its following round to its own group. Returns
-    /// `None` if the hubs do not share a schedule.
+    /// Returns the *lead*: the time from the start of an exchange until this hub's round to its own group. Returns
+    /// `None` if the hubs have no common schedule.
     pub(crate) fn exchange_lead(&self) -> Option<Duration> {
         if !self.groups.has_multiple_groups() {
             return None;
@@ -129,7 +137,7 @@ impl<T: Item> StarNode<T> {
         Some(exchange_duration(rtt))
     }
 
-    /// Returns the time of the next round to announce, or `None` if there is no reliable schedule yet.
+    /// Returns the time that this hub should announce for its next round, or `None` if it has no reliable schedule yet.
     pub(crate) fn announced_round(&self, level: Level) -> Option<Instant> {
         let last_round_at = self.rounds(level).last_round_at;
         let last_round_at = last_round_at.filter(|_| !self.is_starting(level))?;
@@ -137,8 +145,8 @@ impl<T: Item> StarNode<T> {
         Some(common_time.unwrap_or(last_round_at + self.windows.round))
     }
 
-    /// Records how long newly received items had already waited at the sender, which may trigger an extra round. There
-    /// is no extra round if jitter is high or if there are several hubs, because it would cost too many messages.
+    /// Handles items that have just arrived after waiting at their sender, and schedules an extra round for them if
+    /// necessary. With high jitter or several hubs, extra rounds would cost too many messages, so none is scheduled.
     pub(crate) fn record_sender_wait(&mut self, waited: Duration, now: Instant) {
         let are_delays_rare = self.rtt.jitter() < MAX_JITTER && !self.groups.has_multiple_groups();
         if !waited.is_zero() && are_delays_rare {
@@ -146,8 +154,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Schedules an extra round for the time at which items that have already waited for `waited` will have waited for
-    /// a full round interval.
+    /// Schedules an extra round for overdue items. `waited` is how long the items have already waited. The round is due
+    /// when their total wait reaches the round interval.
     fn schedule_overdue_round(&mut self, waited: Duration, now: Instant) {
         if self.windows.direct.is_some() {
             return;
@@ -169,14 +177,14 @@ impl<T: Item> StarNode<T> {
         self.schedule_overdue_round(self.assumed_wait_after_reconnect(), now);
     }
 
-    /// Returns how long items from a restored link are assumed to have waited already. The value is chosen so that they
-    /// wait at most [`RECONNECT_DELAY`] more.
+    /// Returns how long the hub assumes that items from a restored link have already waited. With this value, their
+    /// extra round is due within [`RECONNECT_DELAY`].
     pub(crate) fn assumed_wait_after_reconnect(&self) -> Duration {
         self.windows.round.saturating_sub(RECONNECT_DELAY)
     }
 
-    /// Records that a round has been sent. A round for overdue items does not change the schedule that the
-    /// other nodes follow.
+    /// Records that a round has been sent. An extra round does not shift the schedule, because other nodes rely on the
+    /// announced times.
     pub(crate) fn record_round(&mut self, level: Level, now: Instant) {
         let is_scheduled = now >= self.scheduled_round_at(level);
         let rounds = self.rounds_mut(level);
@@ -199,8 +207,8 @@ impl<T: Item> StarNode<T> {
     fn is_starting(&self, level: Level) -> bool {
         let count = self.rounds(level).round_count;
         let (has_rounds_left, is_ready) = if self.is_non_root_hub() {
-            // Until this hub learns the root's schedule, items wait twice: at their own group's hub and at the
-            // receiving group's hub.
+            // A non-root hub stays in the startup phase for up to twice as many rounds. Until it learns the root's
+            // schedule, items wait twice: at the sending group's hub and at the receiving group's hub.
             let is_ready = self.uplink.timetable.is_some() && self.rtt.is_steady();
             (count < 2 * STARTUP_ROUNDS, is_ready)
         } else {

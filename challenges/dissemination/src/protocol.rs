@@ -1,11 +1,15 @@
-//! The entry points of the state machine. They handle events and perform the actions that are due.
+//! The entry points of the protocol's state machine. They handle incoming events and expired timers.
 //!
 //! The caller reports events ([`StarNode::publish`], [`StarNode::receive`]), collects the outgoing messages
 //! ([`StarNode::poll_outgoing`]), and polls again no later than [`StarNode::next_deadline`]. Deadlines are computed
 //! from the state, so no timer has to be canceled.
 //!
-//! Nodes form a star around a *hub*, which forwards their items in periodic batches called *rounds*. A large cluster is
-//! divided into groups with one hub each, and has rounds at two *levels*: within a group, and between hubs.
+//! The protocol delivers every published *item* to all nodes. The nodes form a star around a *hub*, which forwards the
+//! items in periodic batches called *rounds*. A large cluster is divided into groups with one hub each. Such a cluster
+//! has rounds at two *levels*: within a group, and between hubs.
+//!
+//! A *direct* message bypasses the star and has no header. A *probe* asks a peer for missing items. A peer is
+//! *suspected* if it has stopped responding.
 
 use std::time::Duration;
 
@@ -24,8 +28,8 @@ impl<T: Item> StarNode<T> {
         self.schedule_send_to_hub(now);
     }
 
-    /// Handles a message. Returns each new item once, with its origin (publishing node). The items of one origin are in
-    /// the order in which they were published.
+    /// Handles a message. Returns the items that are new to this node, each with its origin (the node that published
+    /// it). Items with the same origin are returned in publication order.
     pub(crate) fn receive(
         &mut self,
         from: usize,
@@ -38,7 +42,8 @@ impl<T: Item> StarNode<T> {
         let sender_wait =
             Duration::from_millis(gossip.head.as_ref().map_or(0, |header| header.waited));
         let is_direct = gossip.head.is_none();
-        // A run is a segment of one origin's log. `run_ends` holds the origin and the last item number of each run.
+        // A *run* is a sequence of consecutive items from one origin's log. `run_ends` holds the origin and the last
+        // item number of each run.
         let (mut new_items, mut run_ends) = (Vec::new(), Vec::new());
         let node_count = self.groups.node_count();
         for run in gossip.news {
@@ -51,12 +56,13 @@ impl<T: Item> StarNode<T> {
         self.record_direct_items(from, &run_ends);
         match gossip.head {
             Some(header) => self.handle_header(from, header, run_ends, now),
+            // Gaps in direct messages are tracked only in a cluster with a single group.
             None if self.groups.has_multiple_groups() => {}
             None => self.handle_direct_runs(from, run_ends),
         }
         if is_direct && !self.groups.has_multiple_groups() || self.is_neighbor(from) {
-            // The answer to a probe (a request for missing items) may not fit into one message. In that case, ask for
-            // the rest at once.
+            // The answer to a probe may not fit into one message. If this message answered a probe and brought new
+            // items, ask for more at once.
             let has_more = had_unanswered_probe
                 && !self.links[from].has_unanswered_probe()
                 && !new_items.is_empty();
@@ -70,6 +76,7 @@ impl<T: Item> StarNode<T> {
             self.schedule_send_to_hub(now);
         }
         if !was_waiting_for_round && self.is_waiting_for_round(from) {
+            // The sender now needs a round, so clear the cached result that no peer needs one.
             let level = self.level_of(from);
             self.rounds_mut(level).idle_at_version = None;
         }
@@ -109,8 +116,8 @@ impl<T: Item> StarNode<T> {
         }
         self.handle_versions(from, &header, run_ends, is_latest_message);
         let link = &mut self.links[from];
-        // Ignore an echo of a timestamp from before this node's restart, because timestamps start again from zero in
-        // each incarnation of the node.
+        // The peer echoes the last timestamp that it received from this node. Timestamps start from zero after each
+        // restart, so ignore an echo that was meant for an earlier incarnation of this node.
         let is_for_this_incarnation = header.peer == Some(self.origin.incarnation);
         if let Some((timestamp, held_ms)) = header.echo.filter(|_| is_for_this_incarnation) {
             link.record_confirmation(timestamp, now);
@@ -140,8 +147,9 @@ impl<T: Item> StarNode<T> {
         self.probe_hub_if_peer_failed_over(from, now);
     }
 
-    /// Records what a message reports about the sender's logs and about the sender's copy of this node's logs. `items`
-    /// holds the origin and the last item number of each run in the message.
+    /// Records which items the sender holds, and which version of this node's logs it has acknowledged. A *version*
+    /// counts the changes to a node's logs. `items` holds the origin and the last item number of each run in the
+    /// message.
     fn handle_versions(
         &mut self,
         from: usize,
@@ -160,7 +168,8 @@ impl<T: Item> StarNode<T> {
             link.outgoing.acknowledge(acked_version, &self.logs);
         }
         if is_latest_message && header.wants == ExpectedReply::Answer {
-            // Resend every item that the peer does not list, including items that were already sent.
+            // The message is a probe. Resend every item that the peer has not reported, even if the item was sent
+            // before.
             link.outgoing.rewind_to(acked_version.unwrap_or(0));
         }
         let is_addressed_to_us = header.peer.is_none_or(|peer| peer == incarnation);
@@ -172,9 +181,12 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Records the round-trip time measured from an echoed timestamp, which the peer held for `held_ms` before echoing
-    /// it. The sample is used to predict the hub's schedule only if the message announced a next round. A hub announces
-    /// no rounds during startup, when messages are unusually slow.
+    /// Measures the round-trip time from a timestamp that the peer has echoed. The peer held the timestamp for
+    /// `held_ms` before it replied.
+    ///
+    /// Each link keeps recent samples to predict when the hub's rounds will arrive. Samples from startup are unusually
+    /// slow and would distort that prediction. A hub announces no rounds during startup, so the link keeps a sample
+    /// only if `is_round_announced` is true.
     fn measure_rtt(
         &mut self,
         from: usize,
@@ -194,8 +206,7 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Performs all actions that are due, and returns the messages to be sent, with their
-    /// receivers.
+    /// Performs all actions that are due. Returns the outgoing messages, each with the index of its receiver.
     pub(crate) fn poll_outgoing(&mut self, now: Instant) -> Vec<(usize, Gossip<T>)> {
         self.refresh_timers();
         loop {
@@ -228,7 +239,8 @@ impl<T: Item> StarNode<T> {
     fn run_node_timers(&mut self, now: Instant) {
         self.send_hello(now);
         self.send_direct(now);
-        // Check both levels before sending, because a round to the hubs shifts the schedule of the group's rounds.
+        // Determine which rounds are due before sending any of them. Sending a round to the other hubs changes the due
+        // time of the round within the group.
         let [due_group_level, due_hub_level] = [Level::Group, Level::Hubs].map(|level| {
             let is_due = is_due(self.next_round_at(level), now);
             is_due.then_some(level)

@@ -1,13 +1,16 @@
-//! Detects and repairs lost messages. Without faults, this adds almost no messages.
+//! Detects lost messages and repairs the losses. Without faults, this adds almost no messages.
 //!
-//! Each message states which changes to the sender's logs it covers, so the receiver can detect a gap and request the
-//! missing items. A sender therefore only has to make sure that its *last* message arrives: the echo of that message's
-//! timestamp confirms all earlier ones. Echoes are piggybacked on other messages. When a link goes idle, the receiver
-//! sends one standalone confirmation. If a confirmation is overdue, the sender sends a *probe*, which requests an
-//! immediate answer. A peer that ignores the probes is *suspected* of being unreachable.
+//! Nodes replicate *logs* of published *items*. The nodes form a star around a *hub*, which forwards the items in
+//! periodic batches called *rounds*. A node's *neighbors* are its hub and the nodes to which it sends rounds.
 //!
-//! Nodes form a star around a *hub*, which forwards their items in periodic batches called *rounds*. A node's
-//! *neighbors* are its hub and the nodes to which it sends rounds.
+//! Each message carries a range of changes to the sender's logs. If a message is lost, the receiver sees a *gap*
+//! between the ranges, and requests the missing items. The loss of the *last* message leaves no gap, so the sender
+//! needs a *confirmation* of that message. The receiver confirms a message by echoing its timestamp, which also
+//! confirms all earlier messages.
+//!
+//! Confirmations are piggybacked on other messages. When a link goes idle, the receiver sends one standalone
+//! confirmation. If a confirmation is overdue, the sender sends a *probe*, which requests an immediate answer. A peer
+//! that ignores the probes is *suspected* of being unreachable.
 
 use std::time::Duration;
 
@@ -18,19 +21,19 @@ use crate::link::PeerState;
 use crate::log::Item;
 use crate::star::{Level, StarNode, is_due};
 
-/// The maximum time that a confirmation may be delayed on a busy link.
+/// The longest time that a node may delay a confirmation on a busy link.
 const MAX_CONFIRMATION_DELAY: Duration = Duration::from_millis(2500);
 
-/// How long a node keeps waiting for the hub's next round after that round was due to arrive.
+/// The extra time that a node waits for the hub's next round once that round is overdue.
 const ROUND_GRACE_PERIOD: Duration = Duration::from_millis(50);
 
-/// The number of probes that a peer may leave unanswered before it is suspected.
+/// A peer is suspected once it has left this many probes unanswered.
 const MAX_UNANSWERED_PROBES: u32 = 2;
 
 impl<T: Item> StarNode<T> {
-    /// Schedules a request to peer `from` for the items that this node is missing. The items may still be in flight,
-    /// since messages can be reordered, so the request is normally delayed by the link's jitter. If `has_more` is true,
-    /// the peer has not sent everything yet, and the request is due immediately.
+    /// Schedules a request for missing items if the peer's messages have gaps. Messages can be reordered, so the items
+    /// may still be in flight. The request is therefore normally delayed by the link's jitter. If `has_more` is true,
+    /// the peer has not sent all of its items yet, and the request is due immediately.
     pub(crate) fn schedule_gap_repair(&mut self, from: usize, has_more: bool, now: Instant) {
         let has_gaps = self.links[from].incoming.has_gaps();
         if !has_gaps && self.links[from].repair_request_at.is_none() {
@@ -47,7 +50,8 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Sends the missing items to a peer that requested them, and requests the items that this node lacks.
+    /// Answers the peer, requests missing items from the peer, or does both in one message. The message carries the
+    /// items that the peer lacks. Does nothing if neither an answer nor a request is due.
     pub(crate) fn answer_or_request_if_due(&mut self, peer: usize, now: Instant) {
         if !is_due(self.answer_or_request_at(peer), now) {
             return;
@@ -68,7 +72,7 @@ impl<T: Item> StarNode<T> {
         self.send_missing_items(peer, expected_reply, now);
     }
 
-    /// Returns the time at which to answer the peer or to request missing items from it, if either is needed.
+    /// Returns the time at which an answer or a request to the peer is due, or `None` if neither is needed.
     pub(crate) fn answer_or_request_at(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         if link.is_answer_owed {
@@ -87,8 +91,9 @@ impl<T: Item> StarNode<T> {
         if !self.is_neighbor(peer) {
             return self.send_state(peer, now);
         }
-        // In a large cluster, a node publishes rarely and would be slow to notice a dead hub. A standalone confirmation
-        // to the hub usually means that the rounds have stopped, so the confirmation doubles as a probe.
+        // In a large cluster, each node publishes rarely, so it would be slow to notice that its hub is dead. If the
+        // hub needs a standalone confirmation, that usually means that its rounds have stopped. Let the confirmation
+        // double as a probe.
         let expected_reply = if self.groups.has_multiple_groups() && peer == self.hub() {
             ExpectedReply::Answer
         } else {
@@ -97,17 +102,18 @@ impl<T: Item> StarNode<T> {
         self.send_missing_items(peer, expected_reply, now);
     }
 
-    /// Returns the time at which to send a standalone confirmation to the peer, or `None` if none is needed. A peer
-    /// that receives this node's rounds needs none, because the next round carries the confirmation. This node's hub
-    /// gets one when the link goes idle, or after [`MAX_CONFIRMATION_DELAY`] on a busy link.
+    /// Returns the time at which to send the peer a standalone confirmation, or `None` if no such message is needed.
+    ///
+    /// If the peer receives this node's rounds, the next round carries the confirmation instead. If the peer is this
+    /// node's hub, the confirmation is due when the link goes idle, or after [`MAX_CONFIRMATION_DELAY`] on a busy link.
     pub(crate) fn confirm_at(&self, peer: usize) -> Option<Instant> {
         let owed_confirmation = self.links[peer].owed_confirmation?;
         if self.serves(peer) {
             return None;
         }
         if peer != self.hub() {
-            // The peer believes that it is this node's hub, or was the hub until now. Confirm immediately, so that the
-            // peer learns which hub this node uses.
+            // The peer either wrongly believes that it is this node's hub, or has just been replaced as the hub.
+            // Confirm immediately, because the confirmation tells the peer which hub this node uses.
             return Some(owed_confirmation.last_at);
         }
         let idle_at = owed_confirmation.last_at + self.idle_timeout(peer);
@@ -119,9 +125,12 @@ impl<T: Item> StarNode<T> {
         self.windows.round + self.rtt(peer).jitter() + ROUND_GRACE_PERIOD
     }
 
-    /// Returns the deadline for the peer's confirmation, or `None` if nothing is unconfirmed or the peer is already
-    /// suspected. A probe must be answered within the round-trip timeout. For other messages, the hub must confirm in
-    /// the first round after it receives them, and any other peer must confirm once the link goes idle.
+    /// Returns the deadline for the peer's confirmation. Returns `None` if the peer has confirmed every message or is
+    /// already suspected.
+    ///
+    /// The peer must answer a probe within the round-trip timeout. For any other message, the deadline depends on the
+    /// peer. This node's hub must confirm the message in the first round after the message arrives. Other peers must
+    /// confirm the message once the link goes idle.
     pub(crate) fn confirmation_deadline(&self, peer: usize) -> Option<Instant> {
         let link = &self.links[peer];
         let unconfirmed = link.unconfirmed.filter(|_| !link.is_suspected())?;
@@ -152,7 +161,7 @@ impl<T: Item> StarNode<T> {
             .map_or(0, |unconfirmed| unconfirmed.probe_count)
         {
             0 => {
-                // A message may have been lost, so its content is sent again.
+                // A message may have been lost, so resend the unconfirmed items.
                 link.outgoing.rewind();
                 self.send_missing_items(peer, ExpectedReply::Answer, now);
             }
@@ -161,8 +170,9 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Sends a *hello*, the first probe after startup, if it is due. The hello goes to this node's hub, or to another
-    /// node if this node is the hub. A restarted node needs it to learn which items other nodes hold.
+    /// Sends a *hello* if it is due. A hello is the first probe that a node sends after startup. From the answer, a
+    /// restarted node learns which items other nodes hold. The hello goes to this node's hub, or to another node if
+    /// this node is the hub.
     pub(crate) fn send_hello(&mut self, now: Instant) {
         if !is_due(self.hello_at, now) {
             return;
@@ -170,8 +180,9 @@ impl<T: Item> StarNode<T> {
         self.hello_at = None;
         let hub = Some(self.hub()).filter(|&hub| hub != self.me);
         let first_peer = || self.peers().next();
-        // A large cluster has one hub per group of nodes. A hub that follows another hub also sends a hello to its
-        // group's second node, which takes over as the hub whenever the first node is down.
+        // A large cluster has one hub per group of nodes, and these hubs form a star around a *root* hub. A non-root
+        // hub also sends a hello to its *successor*. The successor is the second node of the group, and takes over as
+        // the hub whenever the first node is down.
         let successor = self.groups.members(self.me).nth(1);
         let successor = successor.filter(|_| self.is_non_root_hub());
         for peer in hub.or_else(first_peer).into_iter().chain(successor) {
@@ -179,9 +190,10 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Sends a probe to every neighbor that has never reported what it holds. A hello is not enough, because its
-    /// receiver may be down or may have restarted too. In an idle cluster, the nodes that still have the items would
-    /// then never notice this node's restart.
+    /// Probes every *silent* neighbor. A neighbor is silent if it has never reported which items it holds.
+    ///
+    /// A hello alone is not enough, because the node that receives the hello may be down or may have restarted too. In
+    /// an idle cluster, the nodes that still have the items would then never notice this node's restart.
     pub(crate) fn probe_silent_neighbors(&mut self, now: Instant) {
         if !is_due(self.neighbor_probe_at(), now) {
             return;

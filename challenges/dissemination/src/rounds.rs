@@ -1,8 +1,9 @@
-//! Delivers items when there are no faults. Each node sends its items to the hub, which forwards them to all nodes in
-//! periodic batches called rounds. In direct mode, the publishing node sends its items to all nodes itself.
+//! The normal, fault-free path for delivering published items. Each node sends its items to one node, the *hub*. The
+//! hub forwards them to all nodes in periodic batches called *rounds*. In *direct mode*, each node also sends its own
+//! items straight to all other nodes.
 //!
-//! A large cluster is divided into groups, each with its own hub. Those hubs use one *root* hub as their hub, so there
-//! are rounds at two *levels*: within a group, and between hubs.
+//! A large cluster is divided into groups, each with its own hub. One hub is the *root*, and the other hubs treat the
+//! root as their own hub. Rounds therefore exist at two *levels*: within a group, and between hubs.
 
 use std::time::Duration;
 
@@ -16,15 +17,15 @@ use crate::star::{Level, StarNode, is_due};
 use crate::timetable::Timetable;
 
 impl<T: Item> StarNode<T> {
-    /// Schedules a message with the items that the hub lacks, unless one is already scheduled.
+    /// Schedules a message to the hub if the hub lacks some items and no message is scheduled yet.
     pub(crate) fn schedule_send_to_hub(&mut self, now: Instant) {
         let hub = self.hub();
         if hub == self.me || !self.has_items_for(hub) {
             return;
         }
         self.uplink.waiting_since.get_or_insert(now);
-        // A non-root hub sends to the other hubs at the same time, so it needs the timer even if the root is
-        // unresponsive.
+        // On a non-root hub, `send_at` also triggers the messages to the other hubs. Such a hub must therefore set
+        // `send_at` even if the root is unresponsive.
         let can_send = self.is_non_root_hub() || self.links[hub].state == PeerState::Responsive;
         if self.uplink.send_at.is_some() || !can_send {
             return;
@@ -37,13 +38,15 @@ impl<T: Item> StarNode<T> {
         });
     }
 
-    /// Updates the timetable, this node's copy of the hub's schedule, from a message from the hub. `next_ms` is the
-    /// announced time until the hub's next round, or `None` if the hub announced no round. `lead_ms` is how long before
-    /// that round the hub sends to the other hubs.
+    /// Updates the timetable (this node's copy of the hub's schedule) with the times that the hub has announced.
+    ///
+    /// `next_ms` is the time until the hub's next round, or `None` if the hub announced no round. The hub sends its
+    /// items to the other hubs `lead_ms` before that round.
     pub(crate) fn update_timetable(&mut self, next_ms: Option<u64>, lead_ms: u64, now: Instant) {
         let rtt = self.links[self.hub()].rtt.recent();
-        // A non-root hub falls back to the round-trip samples of all links. Such a hub exchanges few messages with the
-        // root, but needs a timetable early, because all hubs follow the root's schedule.
+        // A non-root hub needs a timetable early, because all hubs follow the root's schedule. But it exchanges few
+        // messages with the root, so it may have no round-trip estimate for that link yet. In that case, it uses the
+        // samples from all of its links.
         let rtt = rtt.or_else(|| self.rtt.recent().filter(|_| self.is_non_root_hub()));
         let interval = self.windows.round;
         self.uplink.timetable = next_ms.zip(rtt).map(|(next_ms, rtt)| Timetable {
@@ -62,7 +65,7 @@ impl<T: Item> StarNode<T> {
         self.uplink.send_at = None;
     }
 
-    /// Sends the hub the items that it lacks, if the message is due.
+    /// If the scheduled message to the hub is due, sends the items that the hub lacks.
     pub(crate) fn send_to_hub(&mut self, now: Instant) {
         if !is_due(self.uplink.send_at, now) {
             return;
@@ -73,7 +76,7 @@ impl<T: Item> StarNode<T> {
             self.record_round(Level::Hubs, now);
             self.send_group_items_to_hubs();
         }
-        // Check again that the hub lacks items, because another message may have carried them by now.
+        // Check again whether the hub lacks any items, because another message may have carried them in the meantime.
         if hub != self.me
             && self.has_items_for(hub)
             && self.links[hub].state == PeerState::Responsive
@@ -92,7 +95,8 @@ impl<T: Item> StarNode<T> {
         is_needed.then(|| self.earliest_round_at(level))
     }
 
-    /// Remembers the levels at which no peer needs a round, to avoid checking every peer again until something changes.
+    /// Records which levels are idle, meaning that no peer at that level needs a round. `next_round_at` can then skip
+    /// its scan of the peers until something changes.
     pub(crate) fn cache_idle_rounds(&mut self) {
         for level in [Level::Group, Level::Hubs] {
             let is_idle = self.next_round_at(level).is_none();
@@ -100,13 +104,14 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns whether this node sends its rounds to the peer, and the next round has a message for that peer.
+    /// Returns whether `peer` receives its rounds from this node and needs a message in the next round.
     pub(crate) fn is_waiting_for_round(&self, peer: usize) -> bool {
         self.serves(peer) && self.needs_round_message(peer)
     }
 
-    /// Returns whether this node has new items or a confirmation for the peer. Returns false if the peer is
-    /// unresponsive, because rounds skip such a peer until it answers a probe.
+    /// Returns whether this node has new items for the peer, or must confirm a message from the peer. Always returns
+    /// false for an unresponsive peer. Rounds skip such a peer until it answers a probe (a message that asks for its
+    /// state).
     fn needs_round_message(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let is_behind =
@@ -130,14 +135,15 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Schedules sending this node's items directly to all nodes, if direct sending is enabled.
+    /// In direct mode, sets the timer for `send_direct`, unless the timer is already set.
     pub(crate) fn schedule_direct(&mut self, now: Instant) {
         if let Some(window) = self.windows.direct {
             self.direct_send_at.get_or_insert(now + window);
         }
     }
 
-    /// Sends this node's items directly to all nodes except the hub, which gets them from [`Self::send_to_hub`].
+    /// If the timer has expired, sends this node's items directly to its peers. Skips suspected peers, and also the
+    /// hub, which gets the items through [`Self::send_to_hub`].
     pub(crate) fn send_direct(&mut self, now: Instant) {
         if !is_due(self.direct_send_at, now) {
             return;
@@ -146,6 +152,7 @@ impl<T: Item> StarNode<T> {
         let hub = self.hub();
         let is_recipient = |&peer: &usize| peer != hub && !self.links[peer].is_suspected();
         let receivers: Vec<usize> = self.peers().filter(is_recipient).collect();
+        // A run is a sequence of consecutive items from one node's log.
         while let Some(run) = self
             .logs
             .read_run(self.origin, self.direct_sent_upto, MAX_ITEMS)

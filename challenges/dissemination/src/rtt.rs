@@ -1,26 +1,30 @@
-//! Estimates the round-trip time of a link from echoed timestamps.
+//! Estimates the round-trip time of a link. A *sample* is one measured round trip: a node sends a timestamp, and its
+//! peer echoes the timestamp back.
 
 use std::time::Duration;
 
-/// The timeout and jitter to assume for a link without samples.
+/// How long to wait for a reply on a link that has no samples yet.
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(2);
+/// The jitter of a link that has no samples yet. The *jitter* is how much longer than the mean a round trip may
+/// plausibly take.
 const INITIAL_JITTER: Duration = Duration::from_millis(250);
 
-/// A reply counts as late only if its round trip exceeds the mean round-trip time by at least this much.
+/// The minimum slack. A reply counts as late if its round trip exceeds the mean by more than the *slack*.
 const MIN_SLACK: Duration = Duration::from_millis(150);
 
-/// The jitter is capped at this value or at the mean round-trip time, whichever is larger. A paused peer can produce a
-/// sample of many seconds, and such a sample does not predict the delay of later messages.
+/// The jitter is capped at this value or at the mean round-trip time, whichever is larger. Without a cap, a paused peer
+/// would inflate the jitter: the pause produces a sample of many seconds, which says nothing about later messages.
 const MAX_JITTER: Duration = Duration::from_secs(1);
 
 /// The number of recent samples that are kept.
 const RECENT_SAMPLES: usize = 8;
 
-/// The minimum number of recent samples used to predict when messages arrive. A single sample may be an outlier.
+/// The minimum number of samples for predicting a message's arrival time. One sample is not enough, because it may be
+/// an outlier.
 const MIN_PREDICTION_SAMPLES: usize = 2;
 
-/// The maximum number of recent samples used to predict when messages arrive. More samples would slow the reaction to a
-/// network that has become faster.
+/// The maximum number of samples for predicting a message's arrival time. With more samples, the prediction would adapt
+/// too slowly when the network becomes faster.
 const MAX_PREDICTION_SAMPLES: usize = 4;
 
 /// Latency counts as steady if the recent samples differ by at most this much.
@@ -30,7 +34,7 @@ const STEADY_SPREAD: Duration = Duration::from_millis(25);
 /// "Congestion avoidance and control" (1988), and RFC 6298.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Rtt {
-    /// The mean and the deviation in milliseconds, or `None` before the first sample.
+    /// The smoothed mean and the mean deviation, both in milliseconds. This is `None` before the first sample.
     estimate: Option<(f64, f64)>,
     /// A ring buffer of samples in milliseconds.
     recent_samples: [f64; RECENT_SAMPLES],
@@ -53,7 +57,7 @@ impl RttRange {
 }
 
 impl Rtt {
-    /// Adds a sample, in milliseconds, to the mean.
+    /// Updates the smoothed mean and the deviation with a sample. Does not change the buffer of recent samples.
     pub(crate) fn add_to_mean(&mut self, sample_ms: f64) {
         self.estimate = Some(match self.estimate {
             // The deviation cannot be estimated from one sample. Start with a small guess, which later samples soon
@@ -66,37 +70,37 @@ impl Rtt {
         });
     }
 
-    /// Adds a sample, in milliseconds, to the buffer of recent samples.
+    /// Adds a sample to the buffer of recent samples. Does not change the mean.
     pub(crate) fn add_to_recent(&mut self, sample_ms: f64) {
         self.recent_samples[self.recent_count % RECENT_SAMPLES] = sample_ms;
         self.recent_count += 1;
     }
 
-    /// Returns the mean, if there is a sample.
+    /// Returns the smoothed mean, or `None` before the first sample.
     pub(crate) fn mean(&self) -> Option<Duration> {
         self.estimate.map(|(mean, _)| from_ms(mean))
     }
 
-    /// Returns the jitter, a margin above the mean that round trips rarely exceed.
+    /// Returns the jitter. Round trips rarely take longer than the mean plus the jitter.
     pub(crate) fn jitter(&self) -> Duration {
         self.estimate.map_or(INITIAL_JITTER, |(mean, deviation)| {
             from_ms(4.0 * deviation).min(MAX_JITTER.max(from_ms(mean)))
         })
     }
 
-    /// Returns the margin above the mean after which a reply counts as late: the jitter, but at least [`MIN_SLACK`].
+    /// Returns the slack, which is the jitter or [`MIN_SLACK`], whichever is larger.
     pub(crate) fn slack(&self) -> Duration {
         self.jitter().max(MIN_SLACK)
     }
 
-    /// Returns the total round-trip time after which a reply counts as late: the mean plus the slack.
+    /// Returns how long to wait for a reply before it counts as late: the mean plus the slack.
     pub(crate) fn timeout(&self) -> Duration {
         self.mean()
             .map_or(INITIAL_TIMEOUT, |mean| mean + self.slack())
     }
 
-    /// Returns the range of the latest samples, using at most [`MAX_PREDICTION_SAMPLES`] of them. Returns `None` if
-    /// there are fewer than [`MIN_PREDICTION_SAMPLES`].
+    /// Returns the shortest and the longest round-trip time among the last [`MAX_PREDICTION_SAMPLES`] samples. Returns
+    /// `None` if there are fewer than [`MIN_PREDICTION_SAMPLES`] samples.
     pub(crate) fn recent(&self) -> Option<RttRange> {
         let count = self.recent_count.min(MAX_PREDICTION_SAMPLES);
         (count >= MIN_PREDICTION_SAMPLES).then(|| self.range_of_last(count))

@@ -1,7 +1,11 @@
 //! Builds outgoing messages and queues them for sending.
 //!
-//! A node keeps one log of items per origin (publishing node), and numbers the changes to its logs as *versions*. A
-//! message describes the changes in an interval of versions.
+//! The nodes spread *items* (published values) through a *hub*, a node that relays the items in periodic batches called
+//! *rounds*. Each node keeps one log of items per *origin* (publishing node). Each change to a node's logs gets the
+//! next *version* number, and a message describes the changes in an interval of versions.
+//!
+//! A message can ask for one of two kinds of reply. A *confirmation* only acknowledges the message. An *answer* is sent
+//! immediately, and contains the items that the requesting node is missing.
 
 use tokio::time::Instant;
 
@@ -11,27 +15,28 @@ use crate::log::{Item, Run};
 use crate::star::{Level, StarNode};
 use crate::vector::Vector;
 
-/// The maximum number of items per message. A node that is missing more items sends another request.
+/// The maximum number of items per message. If the receiver is still missing items afterward, it asks for the rest.
 pub(crate) const MAX_ITEMS: usize = 1024;
 
-/// The maximum number of items sent at once to a node that has not reported what it holds.
+/// The maximum number of items to send at once to a peer that has not yet reported which items it holds.
 const MAX_UNSOLICITED_ITEMS: u64 = 64;
 
 /// The part of a message that describes the sender's logs.
 struct LogDelta<T> {
     /// The versions that the message covers, or `None` if it does not describe the logs.
     versions: Option<Interval>,
-    /// The items that the message carries, as runs (log segments).
+    /// The items that the message carries. Each `Run` is a segment of one log.
     news: Vec<Run<T>>,
-    /// The items that the sender holds but only lists by number.
+    /// The items that the sender holds but leaves out of the message. For each origin, the vector gives the number of
+    /// the last such item.
     have: Vector,
-    /// Whether all items that the peer is missing will be in flight once this message is sent.
+    /// Whether, after this message, every item that the peer is missing will be in flight.
     is_complete: bool,
 }
 
 impl<T: Item> StarNode<T> {
-    /// Sends a peer its missing items, except those that are already in flight. A message with items requests at least
-    /// a confirmation, whatever `expected_reply` is.
+    /// Sends a peer the items that it is missing, except items that are already in flight. If any items are sent, the
+    /// message asks for at least a confirmation, regardless of `expected_reply`.
     pub(crate) fn send_missing_items(
         &mut self,
         peer: usize,
@@ -62,7 +67,8 @@ impl<T: Item> StarNode<T> {
         self.queue_message(peer, delta, ExpectedReply::Answer, now);
     }
 
-    /// Sends a peer the state of this node and of the link, without describing the logs.
+    /// Sends a peer a message that has only header fields, such as timestamps and an acknowledgement. The message does
+    /// not describe this node's logs.
     pub(crate) fn send_state(&mut self, peer: usize, now: Instant) {
         let empty_delta = LogDelta {
             versions: None,
@@ -73,16 +79,16 @@ impl<T: Item> StarNode<T> {
         self.queue_message(peer, empty_delta, ExpectedReply::Nothing, now);
     }
 
-    /// Returns whether to probe the peer first, because there are many items to send and the peer has not reported what
-    /// it holds. Without this check, a restarted hub (the node that relays all items) would send items back to nodes
-    /// that already have them.
+    /// Returns whether this node must probe the peer before sending items. That is the case if there are many items to
+    /// send and the peer has not reported which items it holds. Without the probe, a restarted hub would send items
+    /// back to nodes that already have them.
     pub(crate) fn must_probe_before_sending(&self, peer: usize) -> bool {
         let has_reported_logs = self.links[peer].incoming.has_reported_logs;
         !has_reported_logs && self.missing_item_counts(peer).sum::<u64>() > MAX_UNSOLICITED_ITEMS
     }
 
-    /// Describes all changes to the logs since version `after`. Items that the peer has reported holding are omitted.
-    /// Up to `limit` missing items are included, and the rest are only listed by number.
+    /// Describes the changes to the logs since version `after`, but skips the items that the peer has reported holding.
+    /// The result carries up to `limit` of the items that the peer is missing, and lists the other items in `have`.
     fn build_delta(&self, peer: usize, after: u64, limit: usize) -> LogDelta<T> {
         let upto = self.logs.version();
         let mut delta = LogDelta {
@@ -143,17 +149,20 @@ impl<T: Item> StarNode<T> {
         };
         let timetable = self.uplink.timetable.filter(|_| peer == hub);
         let round_at = timetable.map(|timetable| timetable.expected_confirmation_at(now));
+        // A large cluster is divided into groups, each with its own hub. The level says whether the peer is in this
+        // node's group or is another group's hub.
         let level = self.level_of(peer);
         let hubs = match level {
             Level::Hubs if self.hub == self.me => self.failover_hubs(),
             _ => Vec::new(),
         };
         let next_round = self.announced_round(level);
+        // The lead is a duration. A group's items must reach its hub at least this long before each round.
         let lead = self.exchange_lead().filter(|_| level == Level::Group);
         let link = &mut self.links[peer];
         if expected_reply == ExpectedReply::Answer {
-            // List the items that this node already has from partially received intervals, so that the peer can omit
-            // them from its answer.
+            // This node may have received some of the peer's version intervals only in part. List the items that it
+            // already has from those intervals, so that the peer can omit them from the answer.
             for origin in link.incoming.origins_with_gaps() {
                 have.raise(origin, self.logs.upto(origin));
             }

@@ -1,11 +1,14 @@
-//! The protocol state of one node.
+//! The state of one node in the broadcast protocol.
 //!
-//! The protocol is a state machine with no clock, network or tasks of its own. Its rules are methods of [`StarNode`],
-//! with one module per rule. The crate documentation lists the modules in dependency order.
+//! The protocol is a state machine with no clock, network or tasks of its own. Several modules implement it by adding
+//! methods to [`StarNode`]. The crate documentation lists those modules in dependency order.
 //!
-//! Each publishing node, or *origin*, has a log of items, and every node keeps a copy of all logs. Nodes form a star
-//! around a *hub*, which forwards their items in periodic batches called *rounds*. A node *follows* its hub, and a hub
-//! *serves* its followers. A large cluster is divided into groups, each with its own hub.
+//! An *item* is a broadcast value, and its *origin* is the node that published it. Each origin appends its items to its
+//! own log, and every node keeps a replica of all logs. The *log version* counts the changes to a node's replicas.
+//!
+//! Nodes form a star around a *hub*, which forwards their items in periodic batches called *rounds*. A node *follows*
+//! its hub, and a hub *serves* its followers. A large cluster is divided into groups, each with its own hub. In the
+//! optional *direct mode*, an origin sends its items straight to all nodes, and rounds only repair losses.
 
 use std::time::Duration;
 
@@ -23,50 +26,55 @@ use crate::timers::Timers;
 use crate::timetable::Timetable;
 use crate::vector::Origin;
 
-/// The time from startup until a node sends a *hello*, its first request for the items that other nodes hold. The hello
-/// is canceled if the node hears from its hub before then, or if the node is the hub and hears from any node. Under
-/// load a hello is thus not needed, because the first round is sent 300 ms after startup.
+/// The time from startup until a node sends a *hello*, its first request for the items that other nodes hold. A
+/// follower cancels its hello if it hears from its hub first, and a hub cancels its hello if it hears from any node.
+/// Under load, the first round is sent 300 ms after startup, so no hello is needed.
 const HELLO_DELAY: Duration = Duration::from_millis(600);
 
-/// The time from startup until a node probes (requests an answer from) the neighbors that it has not heard from. Its
-/// neighbors are its hub and the nodes that it serves. If all nodes start together, their hellos have arrived by then,
-/// unless a hop takes over 600 ms.
+/// The time from startup until a node *probes* (requests a reply from) each neighbor that has been silent. A node's
+/// *neighbors* are its hub and its followers. If all nodes start together and a hop takes at most 600 ms, every hello
+/// arrives before this delay ends.
 const NEIGHBOR_PROBE_DELAY: Duration = Duration::from_millis(1200);
 
 /// The protocol state of one node in the star topology.
 pub(crate) struct StarNode<T: Item> {
+    /// This node's index in the cluster.
     pub(crate) me: usize,
+    /// The identity under which this node publishes items. It changes when the node restarts.
     pub(crate) origin: Origin,
+    /// The batching delays. `windows.direct` is `Some` in direct mode.
     pub(crate) windows: Windows,
     pub(crate) logs: Logs<T>,
     pub(crate) groups: Groups,
     /// The links to the other nodes, by node index.
     pub(crate) links: Links,
     pub(crate) timers: Timers,
-    /// The hub that this node follows. See [`crate::hub`].
+    /// The index of the hub that this node follows. See [`crate::hub`].
     pub(crate) hub: usize,
     pub(crate) start: Instant,
     /// The round-trip estimate over all links. It is the fallback for a link without samples.
     pub(crate) rtt: Rtt,
     pub(crate) uplink: Uplink,
-    /// The rounds to this node's group, and those to the hubs of other groups.
+    /// The state of the rounds to this node's own group.
     pub(crate) group_rounds: RoundState,
+    /// The state of the rounds to the hubs of other groups.
     pub(crate) hub_rounds: RoundState,
     pub(crate) exchange: ExchangeState,
-    /// When this node next sends its items directly to all nodes, and the number of the last item sent that way.
+    /// In direct mode, the time at which this node next sends its items to all nodes.
     pub(crate) direct_send_at: Option<Instant>,
+    /// In direct mode, the number of the last item that this node has sent to all nodes.
     pub(crate) direct_sent_upto: u64,
     /// When this node sends its hello, or `None` once the hello has been sent or canceled.
     pub(crate) hello_at: Option<Instant>,
-    /// Whether the neighbors may have changed since this node last probed the silent ones.
+    /// Whether this node may have gained neighbors since it last probed its silent neighbors.
     pub(crate) has_new_neighbors: bool,
-    /// The number of consecutive hubs that have turned out to be unreachable.
+    /// How many hubs in a row this node has tried and found unreachable.
     pub(crate) consecutive_hub_failures: u32,
-    /// Messages that are ready to be sent, with their receivers.
+    /// The messages that are ready to be sent, each with its receiver's index.
     pub(crate) outgoing: Vec<(usize, Gossip<T>)>,
 }
 
-/// The state of sending items from this node to its hub.
+/// The state of this node's link to its hub.
 #[derive(Default)]
 pub(crate) struct Uplink {
     /// The time of the next message to the hub, or `None` if none is scheduled.
@@ -77,31 +85,31 @@ pub(crate) struct Uplink {
     pub(crate) timetable: Option<Timetable>,
 }
 
-/// The state of the rounds that carry items from this node to the nodes it serves.
+/// The state of the rounds that this node sends as a hub.
 #[derive(Default)]
 pub(crate) struct RoundState {
-    /// When the last scheduled round was sent, and the number of scheduled rounds so far.
+    /// The time at which the last scheduled round was sent. Extra rounds (see `overdue_at`) do not count.
     pub(crate) last_round_at: Option<Instant>,
+    /// The number of scheduled rounds sent so far.
     pub(crate) round_count: u32,
     /// The time of an extra round for items that missed the last round, or `None` if there are no such items.
     pub(crate) overdue_at: Option<Instant>,
-    /// The version (change count) of the logs at the last check, if that check found that no peer needs a round. While
-    /// the version stays the same, the peers need not be checked again. It is reset to `None` when a peer needs a round
-    /// for another reason.
+    /// A cached result: at this log version, no peer needed a round. The peers need not be checked again until the
+    /// version changes. Any other event that makes a round necessary resets this field to `None`.
     pub(crate) idle_at_version: Option<u64>,
 }
 
-/// The state of a hub's exchange with the hubs of other groups. See [`crate::exchange`].
+/// The state of the *exchange*, in which a hub sends its group's items to the other hubs. See [`crate::exchange`].
 #[derive(Default)]
 pub(crate) struct ExchangeState {
     /// The log version up to which this group's items have been sent directly to the other hubs.
     pub(crate) sent_version: u64,
-    /// The current hubs of the groups that have failed over, meaning that a node other than the group's first node
-    /// acts as a hub.
+    /// The hubs that have taken over a group after a failover. Without a failover, the first node of each group is the
+    /// hub.
     pub(crate) failover_hubs: Vec<usize>,
 }
 
-/// The recipients of a round, which correspond to the two levels of the topology.
+/// The recipients of a round. A large cluster has two levels: within a group, and between the hubs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Level {
     /// The members of this node's group.
@@ -146,9 +154,9 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns the time at which to probe silent neighbors, or `None` if the neighbors have not changed since the last
-    /// such probe. Once [`NEIGHBOR_PROBE_DELAY`] has passed, the returned time is in the past, so the probes are due
-    /// immediately.
+    /// Returns the time at which to probe silent neighbors, or `None` if the neighbors have not changed since they were
+    /// last probed. The time is always [`NEIGHBOR_PROBE_DELAY`] after startup, so it may be in the past. The probes are
+    /// then due immediately.
     pub(crate) fn neighbor_probe_at(&self) -> Option<Instant> {
         self.has_new_neighbors
             .then(|| self.start + NEIGHBOR_PROBE_DELAY)
@@ -160,8 +168,8 @@ impl<T: Item> StarNode<T> {
         (0..self.groups.node_count()).filter(move |&peer| peer != me)
     }
 
-    /// Returns the highest item number that a peer will hold for an origin once all messages in flight have arrived,
-    /// whether from this node or directly from the origin.
+    /// Returns the number of the last item from `origin` that `peer` will hold once all messages in flight have
+    /// arrived. This counts both the messages from this node and the messages that bypass this node.
     pub(crate) fn expected_upto(&self, peer: usize, outgoing: &SendState, origin: Origin) -> u64 {
         let sent_upto = self.logs.upto_at(origin, outgoing.sent_version);
         let reported_or_in_flight_upto = outgoing
@@ -176,11 +184,12 @@ impl<T: Item> StarNode<T> {
         sent_upto.max(reported_or_in_flight_upto).max(direct_upto)
     }
 
-    /// Returns whether an origin's items reach a peer without passing through this node: directly from the origin, or
-    /// from the hub of the origin's group to the other hubs.
+    /// Returns whether the items from `origin` reach `peer` without this node's help. That happens in direct mode, and
+    /// when the hubs of two other groups exchange items.
     fn is_sent_directly(&self, origin: Origin, peer: usize) -> bool {
         if self.windows.direct.is_some() {
-            // The one exception: this node's own items reach its hub in ordinary gossip, not as direct sends.
+            // In direct mode, all items are sent directly, with one exception: this node sends its own items to its hub
+            // in ordinary protocol messages.
             return (origin, peer) != (self.origin, self.hub);
         }
         let in_same_group = |a, b| self.groups.in_same_group(a, b);
@@ -205,7 +214,7 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns the level to which a peer belongs, relative to this node.
+    /// Returns the level of the rounds that this node would send to `peer`.
     pub(crate) fn level_of(&self, peer: usize) -> Level {
         if self.groups.in_same_group(peer, self.me) {
             Level::Group
@@ -214,13 +223,14 @@ impl<T: Item> StarNode<T> {
         }
     }
 
-    /// Returns the hub that a node follows, as far as this node knows.
+    /// Returns the hub that `node` follows, as far as this node knows.
     pub(crate) fn hub_of(&self, node: usize) -> usize {
         let default_hub = || self.groups.default_hub(node);
         self.links[node].hub.unwrap_or_else(default_hub)
     }
 
-    /// Returns the number of items that a peer is missing from each origin, not counting items in flight.
+    /// Returns how many items `peer` is missing, as one nonzero count per origin. Items in flight do not count as
+    /// missing.
     pub(crate) fn missing_item_counts(&self, peer: usize) -> impl Iterator<Item = u64> {
         let outgoing = &self.links[peer].outgoing;
         let changed_origins = self
@@ -235,8 +245,8 @@ impl<T: Item> StarNode<T> {
             .filter(|&count| count > 0)
     }
 
-    /// Returns whether the peer is missing any item that this node holds, not counting items in flight. A negative
-    /// result is cached, so that the same changes are not scanned again.
+    /// Returns whether this node holds any item that `peer` is missing. Items in flight do not count as missing. If
+    /// nothing is missing, remembers the log version, so that the same changes are not scanned again.
     pub(crate) fn has_items_for(&mut self, peer: usize) -> bool {
         let has_items = self.missing_item_counts(peer).next().is_some();
         if !has_items && let Some(link) = self.links.get_allocated_mut(peer) {
@@ -245,7 +255,8 @@ impl<T: Item> StarNode<T> {
         has_items
     }
 
-    /// Returns the round-trip time of a link, or the estimate over all links if this link has no samples.
+    /// Returns the round-trip estimate for the link to `peer`. If that link has no samples, returns the estimate over
+    /// all links.
     pub(crate) fn rtt(&self, peer: usize) -> Rtt {
         let link_rtt = self.links[peer].rtt;
         if link_rtt.mean().is_some() {

@@ -1,19 +1,21 @@
 //! Tracks the next deadline of each link to a peer.
 //!
-//! The hub of a large cluster has many links, and an event usually changes only one. A link's deadline is therefore
-//! recomputed only when that link changes.
+//! A hub (a node that relays messages for its peers) can have many links, and an event usually changes only one link.
+//! To save work, a link's deadline is recomputed only when that link changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::time::Instant;
 
-/// A priority queue with the earliest deadline of each link.
+/// A priority queue that holds the next deadline of each link. A link is identified by the node index of its peer.
 #[derive(Default)]
 pub(crate) struct Timers {
+    /// The `(deadline, peer)` pairs, earliest first.
     queue: BTreeSet<(Instant, usize)>,
     by_peer: BTreeMap<usize, Instant>,
     /// The peers whose deadlines must be recomputed.
     stale: BTreeSet<usize>,
+    /// Whether the deadlines of all peers must be recomputed.
     all_stale: bool,
 }
 
@@ -28,7 +30,8 @@ impl Timers {
         self.all_stale = true;
     }
 
-    /// Takes the peers whose deadlines must be recomputed. `None` means all peers.
+    /// Returns the peers whose deadlines are stale, or `None` if all deadlines are stale. Afterward, no deadline is
+    /// marked as stale.
     pub(crate) fn take_stale(&mut self) -> Option<BTreeSet<usize>> {
         let stale = std::mem::take(&mut self.stale);
         (!std::mem::take(&mut self.all_stale)).then_some(stale)

@@ -1,5 +1,6 @@
-//! Tracks a hub's schedule, so that a node can time its messages to arrive just before the hub sends a round (its
-//! periodic batch to all nodes).
+//! Tracks a hub's schedule. The *hub* is the node that collects newly published items, and sends them to all nodes in
+//! periodic batches called *rounds*. A node that knows the schedule can time its messages to reach the hub just before
+//! a round.
 //!
 //! An item that reaches the hub early waits there for the next round. The item might as well wait at the sending node,
 //! where it can be batched with later items. Each node therefore sends as late as it can. This adds no latency and
@@ -11,54 +12,59 @@ use tokio::time::Instant;
 
 use crate::rtt::RttRange;
 
-/// A safety margin: messages should reach the hub this long before it sends a round, because real processes run a few
-/// milliseconds late. The function `margin` adds the spread of the link's round-trip times. A larger margin costs more
-/// messages, because items published within the margin are sent immediately instead of being batched; see
-/// [`Timetable::send_at`].
+/// The base safety margin. A node aims for its messages to reach the hub this long before a round, because real
+/// processes run a few milliseconds late. The *full margin* is this value plus the link's jitter; see `margin`.
+///
+/// A larger margin costs more messages. An item that is published within the margin is sent immediately instead of
+/// being batched; see [`Timetable::send_at`].
 const MARGIN: Duration = Duration::from_millis(8);
 
-/// To be included in a round, a message must reach the hub at least this long before the round is sent. A message that
-/// would arrive later waits for the next round.
+/// The minimum margin. A message must reach the hub at least this long before a round to be included in that round. A
+/// message that would arrive later waits for the following round.
 const MIN_MARGIN: Duration = Duration::from_millis(1);
 
-/// If rounds are at most this far apart, a message that is too late to arrive with the full margin waits for the
-/// following round. That adds little delay, whereas sending immediately would cost several messages per round under
-/// load.
+/// The longest round interval that counts as short. With a short interval, a message that has missed the full margin
+/// waits for the following round. The wait adds little delay, whereas sending immediately would cost several messages
+/// per round under load.
 const MAX_SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A hub's schedule, as announced in its latest round.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timetable {
-    /// The time at which the next round will reach this node, provided that the hub has items to send.
+    /// When the next round will reach this node, provided that the hub has items to send.
     pub(crate) next_arrival: Instant,
     /// The time between two rounds.
     pub(crate) interval: Duration,
     /// The recent round-trip times to the hub.
     pub(crate) rtt: RttRange,
-    /// How long before each round the hub sends its items to the other hubs of a large cluster. Items must reach the
-    /// hub by then. It is zero if there is only one hub.
+    /// How long before each round the *exchange* starts. In the exchange, the hubs of a large cluster send their items
+    /// to each other. A node's items must therefore reach its hub before the exchange. This is zero if there is only
+    /// one hub.
     pub(crate) exchange_lead: Duration,
 }
 
-/// Returns the total safety margin for a link with these round-trip times.
+/// Returns the full margin for a link: `MARGIN` plus the jitter (the spread of the link's round-trip times).
 fn margin(rtt: RttRange) -> Duration {
     rtt.spread() + MARGIN
 }
 
-/// Returns how long it takes for all messages of a round between hubs to arrive.
+/// Returns how long an exchange between hubs takes: the longest one-way delay plus the full margin.
 pub(crate) fn exchange_duration(rtt: RttRange) -> Duration {
     rtt.longest / 2 + margin(rtt)
 }
 
 impl Timetable {
-    /// Returns the time at which to send the pending items: the latest time that is safe for the next round. If that
-    /// time has passed but the items may still make the round, they are sent immediately, which costs at most one extra
-    /// message. If the round interval is short, they wait for the following round instead.
+    /// Returns when to send the pending items. This is normally the latest time that leaves the full margin before the
+    /// next round.
+    ///
+    /// If that time has passed, the items may still arrive in time for the round. They are then sent immediately, which
+    /// costs at most one extra message. With a short round interval, they wait for the following round instead.
     pub(crate) fn send_at(&self, now: Instant) -> Instant {
         let (margin, expiry) = (margin(self.rtt), self.expiry());
         if now >= expiry || !self.is_reliable() {
             return now;
         }
+        // A *lead* is how long before a round's arrival at this node a message must be sent to be part of that round.
         let min_lead = self.rtt.shortest + self.exchange_lead;
         let safe_lead = min_lead + margin;
         let safe_round = self.round_after(now + safe_lead);
@@ -69,8 +75,8 @@ impl Timetable {
         (safe_round - safe_lead).min(expiry).max(now)
     }
 
-    /// Returns the time at which this timetable expires. If no round has arrived by then, the hub is idle. An idle hub
-    /// forwards items immediately.
+    /// Returns when this timetable expires. If no round has arrived by then, the hub must be idle. An idle hub forwards
+    /// items immediately, so there is no reason to hold them back.
     pub(crate) fn expiry(&self) -> Instant {
         self.next_arrival + margin(self.rtt)
     }
@@ -85,12 +91,13 @@ impl Timetable {
         self.next_arrival - self.rtt.longest / 2
     }
 
-    /// Returns the expected arrival time of the round that will confirm a message sent at `sent_at`.
+    /// Returns the expected arrival time of the round that confirms receipt of a message. `sent_at` is when this node
+    /// sent the message.
     pub(crate) fn expected_confirmation_at(&self, sent_at: Instant) -> Instant {
         self.round_after(sent_at + self.rtt.longest + MARGIN)
     }
 
-    /// Returns the first round arrival time at or after `earliest`.
+    /// Returns the arrival time of the first round that reaches this node at or after `earliest`.
     fn round_after(&self, earliest: Instant) -> Instant {
         let mut arrival = self.next_arrival;
         while arrival < earliest {
@@ -108,8 +115,8 @@ mod tests {
         Duration::from_millis(count)
     }
 
-    /// Returns a timetable whose next round arrives in 400 ms. The hub is 100 ms away, so it sends that round in 300
-    /// ms.
+    /// Returns a timetable whose next round arrives in 400 ms. The one-way delay is 100 ms, so the hub sends that round
+    /// in 300 ms.
     fn timetable(now: Instant, spread: Duration) -> Timetable {
         Timetable {
             next_arrival: now + ms(400),
@@ -126,9 +133,11 @@ mod tests {
     fn message_is_timed_to_arrive_just_before_the_round() {
         let now = Instant::now();
         let steady = timetable(now, ms(0));
+        // The hub sends its round at 300 ms. Subtract the one-way delay (100 ms) and the margin (8 ms).
         assert_eq!(steady.send_at(now), now + ms(192));
         assert_eq!(steady.send_at(now + ms(192)), now + ms(192));
         let jittery = timetable(now, ms(30));
+        // The jitter adds 30 ms to the margin.
         assert_eq!(jittery.send_at(now), now + ms(162));
     }
 
@@ -139,7 +148,9 @@ mod tests {
             exchange_lead: ms(108),
             ..timetable(now, ms(0))
         };
+        // The exchange starts at 192 ms, so a message sent at 84 ms has the full margin of 8 ms.
         assert_eq!(with_exchange.send_at(now), now + ms(84));
+        // A message sent at 91 ms has the minimum margin. A later message waits until the timetable expires.
         assert_eq!(with_exchange.send_at(now + ms(91)), now + ms(91));
         assert_eq!(with_exchange.send_at(now + ms(92)), now + ms(408));
     }
@@ -165,6 +176,7 @@ mod tests {
             },
             exchange_lead: ms(0),
         };
+        // A message sent at 42 ms has the full margin. A later message waits until the timetable expires at 58 ms.
         assert_eq!(short_rounds.send_at(now + ms(42)), now + ms(42));
         assert_eq!(short_rounds.send_at(now + ms(43)), now + ms(58));
     }
@@ -172,8 +184,8 @@ mod tests {
     #[test]
     fn late_message_waits_until_the_timetable_expires() {
         let now = Instant::now();
-        // The message is too late for the round that the hub sends at 300 ms, but does not wait for the one at 700 ms.
-        // If no round has arrived by 408 ms (400 ms plus the margin), the hub is idle, so the message is sent then.
+        // The message is too late for the round that the hub sends at 300 ms. It does not wait for the round at 700 ms,
+        // because the timetable expires at 408 ms (400 ms plus the margin). The hub is then assumed to be idle.
         let steady = timetable(now, ms(0));
         assert_eq!(steady.send_at(now + ms(200)), now + ms(408));
     }
@@ -190,6 +202,7 @@ mod tests {
     fn expected_confirmation_time_assumes_the_longest_rtt() {
         let now = Instant::now();
         let jittery = timetable(now, ms(30));
+        // A send time of 162 ms, plus the longest round trip (230 ms), plus `MARGIN` (8 ms), is exactly 400 ms.
         assert_eq!(
             jittery.expected_confirmation_at(now + ms(162)),
             now + ms(400)

@@ -1,14 +1,16 @@
-//! Version vectors. Each origin (publishing node) has a log of consecutively numbered items, and a vector records how
-//! much of each log a node holds. Logs have no gaps, so one number per origin is enough.
+//! Version vectors. Each node publishes items in a log of its own, and numbers them consecutively from 1. The publisher
+//! of a log is called its *origin*. A version vector records how much of each origin's log a node has received. Logs
+//! have no gaps, so one number per origin is enough.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The publisher of items: one node during one incarnation, from startup to crash.
+/// The publisher of a log: one incarnation of a node. An incarnation begins when the node starts, and ends when it
+/// crashes.
 ///
-/// A node that is killed loses its log, so after a restart it cannot continue the numbering. It
-/// begins a new log under another `incarnation`, chosen at random.
+/// A node loses its log when it crashes, so it cannot continue the numbering after a restart. Instead, it picks a
+/// random `incarnation` number and begins a new log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "(usize, u32)", into = "(usize, u32)")]
 pub struct Origin {
@@ -30,19 +32,19 @@ impl From<Origin> for (usize, u32) {
     }
 }
 
-/// A version vector: the highest item number held for each origin.
+/// A version vector. It maps each origin to the highest item number received from that origin.
 ///
-/// On the wire it is a list of `[node, incarnation, number]`.
+/// A vector is serialized as a list of `[node, incarnation, item number]` triples.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Vector(BTreeMap<Origin, u64>);
 
 impl Vector {
-    /// Returns the highest item number held for this origin, or 0 if there is none.
+    /// Returns the item number for `origin`, or 0 if the vector has no entry for that origin.
     pub fn get(&self, origin: Origin) -> u64 {
         self.0.get(&origin).copied().unwrap_or(0)
     }
 
-    /// Raises one entry to `upto`. Does nothing if the entry is at least as high.
+    /// Raises the entry for `origin` to the given item number. Never lowers an entry.
     pub fn raise(&mut self, origin: Origin, upto: u64) {
         if upto > 0 {
             let entry = self.0.entry(origin).or_default();
@@ -50,7 +52,7 @@ impl Vector {
         }
     }
 
-    /// Sets each entry to the maximum of itself and the corresponding entry in `other`.
+    /// Merges `other` into this vector. For each origin, the higher of the two item numbers wins.
     pub fn merge(&mut self, other: &Self) {
         for (&origin, &upto) in &other.0 {
             self.raise(origin, upto);

@@ -1,6 +1,7 @@
 //! Challenge 1: echo.
 //!
-//! The solution is `simple.rs`. [`by_hand`] is step 1, the same node without the runtime.
+//! The solution is in `simple.rs`, and uses the `glomers` runtime. [`by_hand`] is the first step of the lesson. It
+//! implements the same node without that runtime.
 
 #[allow(dead_code, reason = "`main` is used only in a standalone build")]
 mod simple;

@@ -1,4 +1,4 @@
-//! The `echo` binary: runs the solution or the lesson's first step.
+//! The `echo` binary, which runs either the final solution or the first step of the lesson.
 
 use std::process::ExitCode;
 
@@ -12,7 +12,7 @@ struct Args {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "runtime")]
     strategy: Strategy,
 
-    /// Other arguments have no effect.
+    /// Any remaining arguments are accepted and ignored.
     #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
     ignored: Vec<String>,
 }
@@ -20,9 +20,9 @@ struct Args {
 /// The steps of the lesson, in order.
 #[derive(Clone, Copy, ValueEnum)]
 enum Strategy {
-    /// Read and write JSON lines by hand. Wrong: requests of other types get no reply.
+    /// Read and write JSON lines by hand. Wrong: unknown request types get no reply.
     ByHand,
-    /// The one-file solution, which uses the glomers runtime. `simple` is another name.
+    /// The final solution, which uses the glomers runtime. Alias: `simple`.
     #[value(alias = "simple")]
     Runtime,
 }

@@ -1,7 +1,7 @@
-//! Echo in one file: an enum of requests, an enum of replies, and a handler.
+//! The echo challenge in one file: an enum of requests, an enum of replies, and a handler.
 //!
-//! The runtime does the rest. It parses each line, answers `init`, and addresses the reply. The node
-//! has no state, so a crash loses nothing.
+//! The `glomers` runtime does the rest. It parses each input line, answers `init`, and sends each reply to the right
+//! client. The node has no state, so a crash loses nothing.
 
 use glomers::prelude::*;
 
@@ -9,9 +9,9 @@ use glomers::prelude::*;
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// Asks for the same value in the reply.
+    /// Asks the node to send a value back.
     Echo {
-        /// Any JSON.
+        /// Any JSON value.
         echo: Value,
     },
 }
@@ -22,7 +22,7 @@ pub enum Request {
 pub enum Reply {
     /// The reply to `echo`.
     EchoOk {
-        /// The value of the request.
+        /// The value that the client sent.
         echo: Value,
     },
 }

@@ -1,13 +1,14 @@
 //! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
 //!
-//! Callers may match on [`Strategy`] exhaustively, so new strategies go into [`Variant`].
+//! Adding a strategy to [`Strategy`] would break callers that match on it exhaustively, so new strategies go into
+//! [`Variant`] instead.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use crate::Variant;
 
-/// The steps of the lesson and the hardened solution. [`Variant`] has these and the one-file solution.
+/// A step of the lesson, or the hardened solution. Unlike [`Variant`], this enum lacks the one-file solution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Read the sum, then write the new sum. Wrong: concurrent adds cause lost updates.
@@ -20,7 +21,7 @@ pub enum Strategy {
     OwnKey,
     /// Serve reads from a cache. Wrong: a restarted node counts from zero.
     Memory,
-    /// Version each node's key so that restarts are safe, and batch adds.
+    /// Store a version in each node's key to make restarts safe. Adds are batched.
     Versions,
 }
 

@@ -1,8 +1,9 @@
-//! Challenge 4: a grow-only counter on seq-kv, a store whose reads may be stale.
+//! Challenge 4: a grow-only counter on top of seq-kv, a key-value service whose reads may be stale.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `one_key`, `compare_and_set`, `change_first`, `own_key` and `memory`.
-//! - [`hardened`] has [`GCounter`], the default solution.
+//! - Module [`steps`] contains the other steps of the lesson in `README.md`: `one_key`, `compare_and_set`,
+//!   `change_first`, `own_key` and `memory`.
+//! - Module [`hardened`] contains [`GCounter`], the default solution.
 
 pub mod hardened;
 pub mod steps;

@@ -1,4 +1,5 @@
-//! The `g-counter` binary: the steps of the lesson, and both solutions.
+//! The `g-counter` binary. It runs an intermediate step of the lesson in `README.md`, or one of the two complete
+//! solutions.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -9,14 +10,14 @@ use g_counter::{Ack, GCounter, Variant};
 /// Challenge 4: a grow-only counter on top of seq-kv.
 #[derive(Parser)]
 struct Args {
-    /// The step of the lesson or the solution to run. The default is the hardened solution.
+    /// The implementation to run: a step of the lesson, or a complete solution. The default is the hardened solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "versions")]
     strategy: Variant,
-    /// When to acknowledge an add. Used by --strategy versions.
+    /// When to acknowledge an add. Applies only to --strategy versions.
     #[arg(long, value_enum, default_value_t = AckArg::SeqKv)]
     ack: AckArg,
-    /// Milliseconds between reads of the other nodes' totals. Used by --strategy versions. [default: 1500, or 3000 with
-    /// --ack local]
+    /// Milliseconds between reads of the other nodes' totals. Applies only to --strategy versions. [default: 1500, or
+    /// 3000 with --ack local]
     #[arg(long, value_name = "MS")]
     period: Option<u64>,
 }
@@ -25,7 +26,7 @@ struct Args {
 enum AckArg {
     /// After seq-kv has stored the add.
     SeqKv,
-    /// Immediately. A killed node loses the adds that it has not stored yet.
+    /// Immediately. If the node is killed, it loses the adds that it has not yet written to seq-kv.
     Local,
 }
 

@@ -1,24 +1,24 @@
-//! A grow-only counter in one file: one key per node in seq-kv, and reads from a cache.
+//! A grow-only counter in one file. It stores one key per node in seq-kv, and caches the values.
 //!
-//! Each node stores the total of its own clients' adds under its own name, so nodes never compete
-//! for a key. The counter is the sum of all totals. An add costs one compare-and-set, and is
-//! acknowledged only after seq-kv has stored it. A read sums the totals in the node's cache.
+//! Each node stores the *total* of its own adds under its node ID, so nodes never compete for a
+//! key. The counter is the sum of all totals. An add costs one compare-and-set, and is acknowledged
+//! only after seq-kv has stored it. A read returns the sum of the cached totals.
 //!
-//! seq-kv is only sequentially consistent, so a node that does nothing but read may get stale
+//! Because seq-kv is only sequentially consistent, a node that does nothing but read may get stale
 //! values forever. However, a node never reads a state from before its own last write. Each refresh
 //! of the cache therefore begins with a write.
 //!
-//! This survives partitions, because nodes talk only to seq-kv, and crashes, because seq-kv has
-//! every acknowledged add. Adds fail during an outage of seq-kv. An add can count twice if the
-//! network duplicates its compare-and-set: the duplicate fails, and if that reply arrives first,
-//! the node retries the add. Many concurrent adds at one node are correct but slow.
+//! Partitions are harmless, because nodes talk only to seq-kv. Crashes lose no acknowledged add.
+//! Adds fail while seq-kv is down. An add can count twice if the network duplicates its
+//! compare-and-set: the second copy fails, and the node retries the add if that failure is the
+//! first reply to arrive. Concurrent adds at one node are correct, but slow if there are many.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// The time between refreshes, and so the usual limit on how stale a read is. A shorter interval
-/// costs more messages. A much longer one makes the final reads (10 s after the last add) stale.
+/// The time between cache refreshes, which normally bounds staleness. A shorter time costs more
+/// messages. A much longer time would make the final reads (10 s after the last add) stale.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(4);
 
 #[derive(Deserialize)]
@@ -37,8 +37,8 @@ pub enum Reply {
 
 #[derive(Default)]
 pub struct Counter {
-    /// The greatest total of each node that this node has seen in seq-kv. Totals have 128 bits, so
-    /// that 64-bit adds cannot overflow them.
+    /// The cache. For each node, it holds the greatest total seen in seq-kv so far. Totals have 128
+    /// bits, so that 64-bit adds cannot overflow them.
     totals: RefCell<BTreeMap<NodeId, u128>>,
 }
 
@@ -48,7 +48,7 @@ impl Node for Counter {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
-            // A fifth of the workload's adds are zero, and need no message.
+            // A fifth of the workload's adds have a delta of zero, so there is nothing to store.
             Request::Add { delta: 0 } => Reply::AddOk,
             Request::Add { delta } => {
                 self.add(delta, cx).await?;
@@ -73,8 +73,8 @@ impl Node for Counter {
 impl Counter {
     /// Adds to this node's total in seq-kv.
     ///
-    /// A plain write would let a delayed request, or a restarted node with an empty cache, overwrite
-    /// a newer total. Totals only grow, so a compare-and-set from an old total always fails.
+    /// With a plain write, a delayed request or a freshly restarted node could overwrite a newer
+    /// total. Totals only grow, so a compare-and-set that expects an outdated total always fails.
     async fn add(&self, delta: u64, cx: &Context) -> Result<()> {
         let store = cx.seq_kv();
         loop {
@@ -85,11 +85,11 @@ impl Counter {
                     self.remember(cx.id(), new);
                     return Ok(());
                 }
-                // The cache was out of date. Nothing has changed, so it is safe to try again.
+                // The cached total was outdated. The add had no effect, so it is safe to retry.
                 Err(error) if error.code == ErrorCode::PreconditionFailed => {
                     self.fetch(cx.id(), cx).await?;
                 }
-                // After a timeout the add may have been stored, and a retry could count it twice.
+                // After a timeout, the add may have been stored, so a retry could count it twice.
                 Err(error) => return Err(error),
             }
         }
@@ -97,7 +97,7 @@ impl Counter {
 
     /// Brings the cache up to date with everything that seq-kv has stored so far.
     async fn refresh(&self, cx: &Context) -> Result<()> {
-        // The value must be new. seq-kv may order a no-op write in the past, leaving reads stale.
+        // Write a new value, because a write that changes nothing does not prevent stale reads.
         let key = format!("{} refresh", cx.id());
         let nonce: u32 = cx.rng().random();
         cx.seq_kv().write(key, nonce).await?;
@@ -120,7 +120,7 @@ impl Counter {
         Ok(())
     }
 
-    /// Caches a total, unless a greater one arrived while the request was in flight.
+    /// Caches a node's total. Replies can arrive out of order, so the greater total wins.
     fn remember(&self, node: &str, total: u128) {
         let greatest = total.max(self.cached(node));
         self.totals.borrow_mut().insert(node.into(), greatest);

@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of `--strategy`, in the order in which the lesson (`README.md`) presents them.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -11,7 +11,7 @@ use crate::steps::one_key::OneKey;
 use crate::steps::own_key::OwnKey;
 use crate::{Ack, GCounter, simple};
 
-/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
+/// A value of `--strategy`. It selects one of the lesson's intermediate steps, or one of the two complete solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Variant {
@@ -19,15 +19,15 @@ pub enum Variant {
     OneKey,
     /// Update the sum with compare-and-set. Wrong: reads can be stale.
     CompareAndSet,
-    /// Write to seq-kv before each read, so that the read is not stale.
+    /// Write to seq-kv before each read, which forces seq-kv to return fresh data.
     ChangeFirst,
     /// Give each node its own key. Wrong: a restarted node counts from zero.
     OwnKey,
     /// Serve reads from a cache. Wrong: a restarted node counts from zero.
     Memory,
-    /// The one-file solution: cache all totals, and update this node's with compare-and-set.
+    /// The one-file solution: cache every node's total, and update the local total with compare-and-set.
     Simple,
-    /// The hardened solution: versioned keys, group commit, and refreshes on demand.
+    /// The hardened solution: versioned keys, group commit, and a cache that is refreshed on demand.
     Versions,
 }
 

@@ -1,6 +1,7 @@
-//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
+//! Public items that exist only for backward compatibility. Neither the lesson (`README.md`) nor the binary uses them.
 
-/// Implements the algorithm of the one-file solution (`simple.rs`) behind the `Step` trait.
+/// The algorithm of `simple.rs`, in which each node periodically gossips its whole set. This version implements the
+/// `Step` trait.
 pub mod whole {
     use std::collections::BTreeSet;
     use std::rc::Rc;
@@ -17,13 +18,14 @@ pub mod whole {
         pub elements: Rc<BTreeSet<i64>>,
     }
 
-    /// Sends the whole set to every peer, every 400 ms.
+    /// The strategy that sends the whole set to every peer every 400 ms.
     pub struct Whole;
 
     impl Step for Whole {
         type Message = Elements;
 
-        /// Does nothing when a client adds an element, because the next periodic gossip includes the element.
+        /// Called when a client adds an element. There is no need to tell the peers now, because the next gossip
+        /// message will include the element.
         fn tell(&self, _: i64, _: &Context) {}
 
         fn elements(&self, message: Elements, _: &Context) -> impl IntoIterator<Item = i64> {

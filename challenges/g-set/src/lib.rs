@@ -1,8 +1,8 @@
 //! A replicated grow-only set that needs no coordination.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `once` and `retry`.
-//! - [`hardened`] has [`GSet`], the default solution, which builds on [`dissemination`].
+//! - [`steps`] has `once` and `retry`, the first two implementations that the lesson in `README.md` presents.
+//! - [`hardened`] has [`GSet`], the default solution. It uses the [`dissemination`] crate for gossip.
 
 pub mod hardened;
 pub mod steps;

@@ -1,4 +1,4 @@
-//! The `g-set` binary: runs the solution or an earlier step of the lesson.
+//! The `g-set` binary. It runs the final solution or one of the lesson's earlier implementations (*steps*).
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -4,19 +4,19 @@
 //! fixed interval, it sends the whole replica to all other nodes, which merge it into their own.
 //!
 //! The merge is set union, which is commutative, associative and idempotent. Replicas therefore
-//! converge however often and in whatever order the messages arrive. Nothing is acknowledged or
-//! retried, because each message contains all earlier ones.
+//! converge even if messages are duplicated or reordered. Nothing is acknowledged or retried,
+//! because the next message makes up for a lost one.
 //!
-//! This survives partitions and lost, duplicated or reordered messages, and a restarted node gets
-//! the set back from the others. However, a crash loses the elements that no other node has
-//! received yet. Messages grow with the set, and elements must be integers.
+//! The set survives partitions and message loss, and a restarted node gets the set back from its
+//! peers. However, a crash loses the elements that no other node has received yet. Messages grow
+//! with the set, and elements must be integers.
 
 use std::collections::BTreeSet;
 
 use glomers::prelude::*;
 
-/// The time between two messages to the same node. An element reaches all nodes within one interval
-/// and one hop, so a longer interval saves messages but makes reads staler.
+/// The time between two messages to the same node. A longer interval saves messages but makes reads
+/// staler, because a new element waits for up to one interval before it is sent.
 const GOSSIP_INTERVAL: Duration = Duration::from_millis(600);
 
 #[derive(Serialize, Deserialize)]
@@ -54,7 +54,7 @@ impl Node for GSet {
             Request::Read => Some(Reply::ReadOk {
                 value: ours.clone(),
             }),
-            // The merge. Gossip gets no reply.
+            // Merge the sender's replica into ours. Gossip gets no reply.
             Request::Gossip { elements } => {
                 ours.extend(elements);
                 None

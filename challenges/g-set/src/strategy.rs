@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of the `--strategy` option.
 
 use clap::ValueEnum;
 use dissemination::Windows;
@@ -9,17 +9,17 @@ use crate::steps::once::Once;
 use crate::steps::retry::Retry;
 use crate::{GSet, ROUND, simple};
 
-/// How elements reach the other nodes: the steps of the lesson, in its order.
+/// How elements reach the other nodes. Each strategy is one step of the lesson, and the steps are listed in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Send each element once. Wrong: a lost message loses the element.
+    /// Send each element once. Wrong: if a message is lost, its element never arrives.
     Once,
     /// Retry each element until it is acknowledged.
     Retry,
     /// The one-file solution: gossip the whole set periodically.
     #[value(alias = "whole")]
     Simple,
-    /// Gossip in rounds, and send only the elements that the receiver lacks.
+    /// Gossip in periodic rounds, but send only the elements that the receiver lacks.
     Rounds,
 }
 

@@ -22,34 +22,37 @@ const SCENARIOS: [Scenario; 5] = [
 /// The loads to measure, as fractions of the cluster's capacity.
 const UTILIZATIONS: [f64; 3] = [0.3, 0.7, 0.9];
 
-/// Measures the policies side by side.
+/// Compares the load-balancing policies.
 #[derive(Parser)]
 struct Arguments {
-    /// The number of seeds. Each metric is the worst over all seeds.
+    /// The number of seeds. The table shows each metric's worst value over all seeds.
     #[arg(long, default_value_t = 20)]
     seeds: u64,
 
-    /// The rows of the table, such as `Kill`; all by default.
+    /// The scenarios to run, such as `Kill`; all by default.
     #[arg(long = "scenario", value_name = "SCENARIO")]
     scenarios: Vec<String>,
 
-    /// The policies; all by default.
+    /// The policies to compare; all by default.
     #[arg(value_enum)]
     policies: Vec<Kind>,
 }
 
-/// The worst value of each metric over several runs, and the number of those runs that were not valid.
+/// The worst value of each metric over several runs.
 #[derive(Default)]
 struct WorstMetrics {
-    /// The 99th percentile of the slowdown, which is a job's response time divided by its service time. With kills or
-    /// partitions, only answered jobs count, because jobs sent to an unavailable node would dominate the tail under
-    /// every policy.
+    /// The 99th percentile of the *slowdown*. A job's slowdown is its response time divided by the time that it takes
+    /// to run.
+    ///
+    /// Scenarios with kills or partitions count only the jobs that got a reply. Otherwise, the jobs that were sent to
+    /// an unavailable node would dominate the tail under every policy.
     p99: f64,
-    /// The p99 relative to that of an ideal preemptive scheduler, which runs without faults.
+    /// `p99` divided by the p99 that an ideal preemptive scheduler achieves without faults.
     ratio_to_ideal: f64,
-    /// The p99 relative to that of the best non-preemptive central scheduler, which also runs without faults.
+    /// `p99` divided by the p99 that the best non-preemptive central scheduler achieves without faults.
     ratio_to_central: f64,
     unanswered_jobs: f64,
+    /// The number of runs that were not valid. This is a total, not a worst value.
     invalid_runs: usize,
 }
 

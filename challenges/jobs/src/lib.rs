@@ -1,12 +1,12 @@
 //! Load balancing: every node accepts jobs from clients, and any node can run any job.
 //!
-//! Each node is both a worker and a balancer. The worker has a number of slots, each of which runs one job at a time.
-//! The balancer sends each job to the worker that a [`policy`] chooses. There is no central balancer, and an idle
-//! cluster sends nothing, because load reports are piggybacked on other messages.
+//! Each node is both a worker and a balancer. The worker has a fixed number of slots, and each slot runs one job at a
+//! time. The balancer uses a [`policy`] to choose a worker for each job. There is no central balancer. Load reports are
+//! piggybacked on other messages, so an idle cluster sends nothing.
 //!
-//! Under every policy, a job runs once as long as its worker stays reachable. If a reply is overdue, the node queries
-//! the worker about the job. The node reassigns the job only if the job definitely did not start, or if the worker is
-//! unreachable.
+//! Under every policy, a job runs exactly once, provided that its worker stays reachable. If the worker's reply is
+//! overdue, the balancer asks the worker for the job's status. The balancer reassigns the job only if the job
+//! definitely did not start, or if the worker is unreachable.
 
 mod hardened;
 pub mod steps;
@@ -27,24 +27,24 @@ pub use steps as policy;
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// Sets the capacity of this node.
+    /// Sets this node's capacity: its speed and its number of slots.
     Capacity(Capacity),
-    /// Runs a job.
+    /// Submits a client's job, which may run on any node.
     Job {
-        /// The job.
+        /// The ID of the job.
         job: JobId,
-        /// Units of work.
+        /// The size of the job, in units of work.
         units: u64,
     },
     /// Lists the jobs that this node has run.
     Executed,
-    /// Runs a job for another node.
+    /// Runs a job on behalf of another node.
     Run(Run),
     /// Queries the status of a job that another node has sent here.
     Ask(StatusQuery),
-    /// Checks whether this node is alive.
+    /// Checks whether this node is alive. The request carries the sender's load report.
     Probe(Report),
-    /// Another node reports its load.
+    /// Tells this node the sender's load.
     Report(Report),
 }
 
@@ -62,7 +62,7 @@ pub(crate) enum PeerRequest {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// The capacity is set.
+    /// The capacity has been set.
     CapacityOk {},
     /// The job has run.
     JobOk {
@@ -71,10 +71,10 @@ pub enum Reply {
     },
     /// The jobs that this node has run.
     ExecutedOk {
-        /// Each job, and how often it has run.
+        /// Each job's ID, and the number of times that this node has run the job.
         jobs: Vec<(JobId, u64)>,
     },
-    /// The answer to another node.
+    /// The reply to another node's `Run`, `Ask` or `Probe` request.
     Answer(Answer),
 }
 
@@ -84,7 +84,7 @@ pub struct Jobs {
 }
 
 impl Jobs {
-    /// Creates a node that chooses workers with this policy.
+    /// Creates a node that uses `policy` to choose workers.
     pub fn new(cx: &Context, policy: Kind) -> Self {
         Self {
             balancer: Rc::new(Balancer::new(cx, policy.policy())),

@@ -1,4 +1,4 @@
-//! The `jobs` binary.
+//! The entry point of the `jobs` binary.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! Prints the simulation results that DESIGN.md quotes: the cost of different replica counts and batching budgets. The
-//! *budget* is the longest time that a send may wait to be batched with others.
+//! Prints the simulation results that DESIGN.md quotes. They show how the replica count and the batching budget affect
+//! message counts and latencies. The *batching budget* is the longest time that a `send` may wait for its batch.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use std::time::Duration;
@@ -14,10 +14,10 @@ use kafka::Settings;
 /// The number of seeds that each result is averaged over.
 const SEEDS: u64 = 5;
 
-/// Duration of a run, as in the challenges.
+/// The duration of each run. The Fly.io Kafka challenges use the same duration.
 const TIME_LIMIT: Duration = secs(20);
 
-/// Runs a simulation at the challenges' rate, with two clients per node.
+/// Runs a simulation with the load of the Fly.io challenges: 1,000 operations per second, and two clients per node.
 fn run(nodes: usize, settings: Settings, seed: u64) -> Run {
     let load = Load::of(workload::Kafka).rate(1000.0);
     let run = Simulation::new(Seed(seed))
@@ -27,7 +27,7 @@ fn run(nodes: usize, settings: Settings, seed: u64) -> Run {
     run
 }
 
-/// Returns how stale the stalest poll was: the age of the oldest message that it missed.
+/// Returns the largest lag of any poll. A poll's lag is the age of the oldest message that the poll missed.
 fn worst_lag(run: &Run) -> Duration {
     let analysis = run.results().workload_as::<LogAnalysis>();
     analysis

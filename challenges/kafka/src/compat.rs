@@ -1,26 +1,28 @@
-//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
+//! Public items that exist only for backward compatibility. Neither the lesson (`README.md`) nor the binary uses them.
 //!
-//! Callers may match on [`Strategy`] exhaustively, so new strategies go into [`Variant`].
+//! Callers may match on [`Strategy`] exhaustively, and a new variant would break such a match. New strategies are
+//! therefore added only to [`Variant`].
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use crate::Variant;
 
-/// The steps of the lesson and the hardened solution. [`Variant`] has these and the one-file solution.
+/// A strategy for storing the Kafka-style logs. The lesson presents the strategies in this order. The enum [`Variant`]
+/// contains all of these strategies, and also `Variant::Simple`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// Keep the logs in memory. Wrong with several nodes: each node has its own logs.
+    /// Keep the logs in memory. Incorrect with several nodes, because the nodes do not share their logs.
     Memory,
-    /// Keep the logs in lin-kv. Wrong: concurrent sends cause lost updates.
+    /// Read and write the logs in the lin-kv service. Incorrect: concurrent appends can overwrite each other.
     ReadWrite,
     /// Append to the logs in lin-kv with compare-and-set.
     CompareAndSet,
-    /// Keep each log in the memory of its leader. Wrong: a killed leader loses its logs.
+    /// Keep each log in the memory of one node, its leader. Incorrect: the log is lost if the leader is killed.
     Leader,
-    /// Replicate each message to all nodes. Sends block while any node is down.
+    /// Copy each message to all nodes. No `send` request can complete while a node is down.
     Copies,
-    /// Replicate to a set of in-sync replicas, and replace leaders and replicas that fail.
+    /// Replicate each message to the in-sync replicas, and replace any leader or replica that fails.
     InSync,
 }
 

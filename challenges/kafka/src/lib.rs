@@ -1,8 +1,10 @@
-//! Challenges 5a to 5c: Kafka-style logs. Clients append messages to a log and read them back by offset.
+//! Kafka-style logs, for Fly.io's challenges 5a to 5c. Clients append messages to a log and read them back by offset.
+//!
+//! The crate's README is a lesson that develops the solution in steps.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `memory`, `read_write`, `compare_and_set`, `leader` and `copies`.
-//! - [`hardened`] has [`Kafka`], the default solution.
+//! - [`steps`] contains the lesson's other steps: `memory`, `read_write`, `compare_and_set`, `leader` and `copies`.
+//! - [`hardened`] contains [`Kafka`], the final solution, which the binary runs by default.
 
 pub mod hardened;
 pub mod steps;
@@ -12,6 +14,7 @@ mod compat;
 mod simple;
 mod strategy;
 
+// `Strategy` exists only for backward compatibility. Its replacement is `Variant`.
 pub use compat::Strategy;
 pub use hardened::settings::Settings;
 pub use hardened::{Kafka, Reply, Request};

@@ -1,4 +1,5 @@
-//! The `kafka` binary: the steps of the lesson, and both solutions.
+//! The `kafka` binary. It runs one of the implementations: a step from the lesson (README.md), the one-file solution,
+//! or the hardened (fault-tolerant) solution.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -10,13 +11,13 @@ use kafka::{Kafka, Settings, Variant};
 /// Challenges 5a to 5c: a Kafka-style replicated log. Start all nodes with the same options.
 #[derive(Parser)]
 struct Options {
-    /// The step of the lesson or the solution to run. The default is the hardened solution.
+    /// The implementation to run: a lesson step or a full solution. The default, in-sync, is the hardened solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "in-sync")]
     strategy: Variant,
-    /// Number of nodes that store a message before it is acknowledged. Used by --strategy in-sync.
+    /// Number of nodes that must store a message before it is acknowledged. Used by --strategy in-sync.
     #[arg(long, allow_negative_numbers = true, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u32).range(1..))]
     replicas: u32,
-    /// Maximum time that a send waits to be batched with others. Used by --strategy in-sync.
+    /// Maximum time that a `send` request is delayed for batching. Used by --strategy in-sync.
     #[arg(long, allow_negative_numbers = true, value_name = "MILLISECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=500))]
     budget_ms: u64,
 }

@@ -1,26 +1,26 @@
 //! A Kafka-style log in one file: one leader per key, and asynchronous replication in batches.
 //!
-//! The logs are partitioned by key. A hash of the key names its *leader*, the only node that assigns
-//! offsets in that log. Other nodes forward sends to the leader, so no two nodes ever have to agree
-//! on an offset, and lin-kv is not needed.
+//! The logs are partitioned by key. Each key's hash determines its *leader*, the only node that
+//! assigns offsets in that key's log. Other nodes forward `send` requests to the leader, so no two
+//! nodes ever have to agree on an offset, and lin-kv is not needed.
 //!
 //! Every node keeps a replica of every log and of the committed offsets, so only sends are ever
-//! forwarded. A node collects its changes for a fixed time, a *round*, and then sends them to the
-//! others as one [`Batch`]. A late, duplicated or reordered batch is harmless, because each message
+//! forwarded. A node collects its changes for a fixed time, a *round*, and then sends them to its
+//! peers as one [`Batch`]. A late, duplicated or reordered batch is harmless, because each record
 //! carries its offset, a poll stops at the first gap, and committed offsets only grow.
 //!
-//! This survives partitions, although a send times out while its leader is unreachable. Replicas
-//! lag by up to one round and one hop, or until a partition heals. It does not survive a crash: a
-//! restarted leader has lost its logs, and assigns the same offsets again. Nor does it survive a
-//! network that duplicates requests, because the leader would append a forwarded send twice.
+//! This design survives partitions, but a send times out while its key's leader is unreachable.
+//! Replicas lag by up to one round and one hop, or until a partition heals. The design does not
+//! survive a crash: a restarted leader has lost its logs, and assigns the same offsets again. Nor
+//! does it survive duplicated requests, because the leader would append a forwarded send twice.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 use glomers::{check_nesting, stable_hash};
 
-/// The time between batches. At 50 ms, two nodes exchange 80 replication messages per second, far
-/// fewer than the forwarded sends of challenge 5c. A longer round would only make polls staler.
+/// The time between batches. At 50 ms, two nodes exchange 40 batches and 40 replies per second.
+/// Challenge 5c forwards far more sends than that, so a longer round would only make polls staler.
 const ROUND: Duration = Duration::from_millis(50);
 
 /// The name of a log.
@@ -32,7 +32,7 @@ type Offset = u64;
 /// An offset in each of several logs.
 type Offsets = BTreeMap<Key, Offset>;
 
-/// Consecutive messages of several logs, with their offsets.
+/// For each key, a list of consecutive messages with their offsets.
 type Messages = BTreeMap<Key, Vec<(Offset, Value)>>;
 
 #[derive(Serialize, Deserialize)]
@@ -80,7 +80,7 @@ struct Record {
 
 #[derive(Default)]
 pub struct Kafka {
-    /// All logs. A log that another node leads has a gap while one of its batches is missing.
+    /// All logs. A log that another node leads can have gaps, because batches can arrive late.
     logs: RefCell<BTreeMap<Key, BTreeMap<Offset, Value>>>,
     /// How far consumers have processed each log.
     committed: RefCell<Offsets>,
@@ -125,14 +125,14 @@ impl Node for Kafka {
 impl Kafka {
     /// Appends a message at the leader of its key, and returns its offset.
     async fn send(&self, key: Key, msg: Value, cx: &Context) -> Result<Offset> {
-        // If `msg` were nested too deeply, the other nodes could never parse its batch.
+        // Reject a `msg` that is nested too deeply, because peers could not parse it in a batch.
         check_nesting(&msg)?;
         let leader = leader_of(&key, cx);
         if leader == cx.id() {
             return Ok(self.append(key, msg));
         }
-        // After a timeout the leader may have the message, and a retry could append it twice. The
-        // client gets the timeout instead, which tells it that the outcome is unknown.
+        // After a timeout, the leader may already have the message, so a retry could append it
+        // twice. Instead, the client gets the timeout error, which means "outcome unknown".
         let reply: SendOk = cx.call(leader, &Request::Send { key, msg }).await?;
         Ok(reply.offset)
     }
@@ -166,13 +166,13 @@ impl Kafka {
         found
     }
 
-    /// Records a consumer's progress. Any node can do that, because merging needs no leader.
+    /// Records a consumer's progress. This needs no leader, because the greater offset always wins.
     fn commit(&self, offsets: &Offsets) {
         merge(&mut self.committed.borrow_mut(), offsets);
         merge(&mut self.unsent.borrow_mut().committed, offsets);
     }
 
-    /// Returns the committed offsets of those keys that have one.
+    /// Returns the committed offset of each key, omitting keys that have none.
     fn list_committed(&self, keys: Vec<Key>) -> Offsets {
         let committed = self.committed.borrow();
         keys.into_iter()
@@ -209,7 +209,7 @@ fn leader_of<'a>(key: &str, cx: &'a Context) -> &'a str {
     &nodes[index as usize]
 }
 
-/// Keeps the greater offset of each key, so that a delayed commit cannot move a consumer backward.
+/// Keeps the greater offset for each key, so that a delayed commit cannot move a consumer backward.
 fn merge(known: &mut Offsets, offsets: &Offsets) {
     for (key, &offset) in offsets {
         let greatest = known.entry(key.clone()).or_default();

@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of `--strategy`, in the order in which the lesson (this challenge's `README.md`) introduces them.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -11,23 +11,24 @@ use crate::steps::node::StepNode;
 use crate::steps::read_write::ReadWrite;
 use crate::{Kafka, Settings, simple};
 
-/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
+/// A value of `--strategy`. It selects one of the lesson's intermediate implementations (*steps*), or one of the two
+/// complete solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Variant {
-    /// Keep the logs in memory. Wrong with several nodes: each node has its own logs.
+    /// Keep the logs in memory. Wrong: if there are several nodes, each has different logs.
     Memory,
-    /// Keep the logs in lin-kv. Wrong: concurrent sends cause lost updates.
+    /// Keep the logs in lin-kv, using plain reads and writes. Wrong: concurrent appends overwrite each other.
     ReadWrite,
     /// Append to the logs in lin-kv with compare-and-set.
     CompareAndSet,
-    /// Keep each log in the memory of its leader. Wrong: a killed leader loses its logs.
+    /// Keep each log in the memory of one node, its leader. Wrong: a killed leader loses its logs.
     Leader,
     /// The one-file solution: one leader per key, and asynchronous replication in batches.
     Simple,
-    /// Replicate each message to all nodes. Sends block while any node is down.
+    /// Replicate each message to all nodes. A `send` request blocks while any node is down.
     Copies,
-    /// The hardened solution: in-sync replicas, with failover of leaders and followers.
+    /// The fault-tolerant solution: in-sync replicas, with failover of leaders and followers.
     InSync,
 }
 

@@ -13,11 +13,11 @@ use cluster::{
     LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load, messages_per_node_second,
 };
 
-/// The number of seeds. Every metric is the worst value over these seeds, except for the median failover
-/// time, which covers all failovers of all runs.
+/// The number of runs for each row of the table. Each run has its own seed.
 const SEEDS: u64 = 20;
 
-/// The fault scenarios. Periods with and without the fault alternate, and each period lasts 3 s on average.
+/// The name and the fault of each scenario. Periods with and without the fault alternate, and each period lasts 3 s on
+/// average.
 const SCENARIOS: [(&str, Option<LeaderFault>); 4] = [
     ("quiet", None),
     ("leader killed", Some(LeaderFault::Kill)),
@@ -32,12 +32,14 @@ const STRATEGIES: [(&str, Strategy); 4] = [
     ("lease", Strategy::Lease),
 ];
 
-/// The metrics in one row of the table.
+/// The metrics in one row of the table. Each metric except `failovers` holds the worst value among the row's runs.
 #[derive(Default)]
 struct Metrics {
-    /// The time during which two nodes claimed to lead.
+    /// The total time during which two nodes claimed to lead.
     split_brain: Duration,
+    /// The total time during which no node was known to be the leader.
     leaderless: Duration,
+    /// The duration of every failover in every run.
     failovers: Vec<Duration>,
     /// Messages per node per second.
     message_rate: f64,

@@ -1,14 +1,14 @@
-//! Four ways to choose a leader, each of which fixes a failure of the previous one. The README explains them.
-//! Read the code in the same order:
+//! Four strategies for electing a leader. Each strategy fixes a flaw in the previous one. The README explains them in
+//! this order, which is also the best order for reading the code:
 //!
-//! 1. [`FirstLive`]: the nodes exchange heartbeats, and the first live node in the node list leads.
-//! 2. [`Bully`]: the highest id wins (Garcia-Molina, "Elections in a Distributed Computing System",
-//!    1982).
-//! 3. [`FirstLive::with_majority`]: the first live node leads if it hears from a quorum.
-//! 4. [`Lease`]: a quorum elects a leader for a bounded time. This is the default, and the only strategy that never has
-//!    two leaders.
+//! 1. [`FirstLive`]: the nodes exchange heartbeats, and the leader is the first live node in the node list.
+//! 2. [`Bully`]: the leader is the live node with the highest ID (Garcia-Molina, "Elections in a Distributed Computing
+//!    System", 1982).
+//! 3. [`FirstLive::with_majority`]: like strategy 1, but the leader must receive heartbeats from a majority.
+//! 4. [`Lease`]: a majority grants one node the leadership for a limited time. This is the default, and the only
+//!    strategy that never has two leaders at once.
 //!
-//! All of them serve the same request: [`Request::Leader`].
+//! With every strategy, clients find the leader by sending [`Request::Leader`].
 
 mod hardened;
 mod steps;
@@ -29,11 +29,11 @@ pub use strategy::Strategy;
 /// A numbered period with at most one leader. Every new leader takes a term that is higher than all previous terms.
 pub type Term = u64;
 
-/// The requests of clients, and the messages between nodes.
+/// The messages that a node receives from clients and from other nodes.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// Asks which node leads.
+    /// Asks which node is the leader.
     Leader,
     /// A message between nodes that run [`Bully`].
     Bully(bully::Message),
@@ -47,7 +47,7 @@ pub enum Request {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// The leader as far as the replying node knows, which may be that node itself.
+    /// Names the current leader, as far as the replying node knows. A node may name itself.
     LeaderOk {
         /// The leader.
         leader: NodeId,
@@ -59,11 +59,11 @@ pub enum Reply {
 /// A node that runs one of the election strategies.
 #[expect(clippy::large_enum_variant, reason = "a process has only one node")]
 pub enum LeaderElection {
-    /// The highest id wins.
+    /// The leader is the live node with the highest ID.
     Bully(Bully),
-    /// The first live node in the node list leads.
+    /// The leader is the first live node in the node list.
     FirstLive(FirstLive),
-    /// A majority elects a leader for a bounded time.
+    /// A majority grants one node the leadership for a limited time.
     Lease(Lease),
 }
 
@@ -78,13 +78,13 @@ impl LeaderElection {
         Self::FirstLive(FirstLive::new(cx))
     }
 
-    /// Creates a node like [`first_live`](Self::first_live) that recognizes a leader only while it hears from
-    /// a majority.
+    /// Like [`first_live`](Self::first_live), but a node needs heartbeats from a majority in order to recognize any
+    /// leader.
     pub fn majority(cx: &Context) -> Self {
         Self::FirstLive(FirstLive::with_majority(cx))
     }
 
-    /// Creates a node that runs lease-based elections. `disk` holds its terms and votes.
+    /// Creates a node that runs lease-based elections. The node persists its terms and votes on `disk`.
     ///
     /// # Errors
     ///
@@ -109,7 +109,7 @@ impl Node for LeaderElection {
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
         match (request, self) {
-            // Do not await between this check and the reply, because the lease could expire in the meantime.
+            // Do not await between looking up the leader and replying, because the lease could expire in the meantime.
             (Request::Leader, _) => {
                 let (leader, term) = self
                     .leader(cx)
@@ -137,7 +137,7 @@ impl Node for LeaderElection {
     }
 }
 
-/// Reports this node's role and its current leader, for visualizations of the run.
+/// Reports this node's role, its term and the leader that it knows, so that the test harness can display them.
 fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: bool) {
     cx.show(|| {
         let role = match &leader {
@@ -149,15 +149,16 @@ fn show(cx: &Context, leader: Option<(NodeId, Term)>, term: Term, is_electing: b
     });
 }
 
-/// Returns each node's position in the node list from `init`. The list defines the order of IDs, in which
-/// `n10` comes after `n9`.
+/// Returns each node's position in the node list of the `init` message. IDs are compared by position rather than as
+/// strings, so that `n10` comes after `n9`.
 fn positions(cx: &Context) -> BTreeMap<NodeId, usize> {
     cx.nodes().iter().cloned().zip(0..).collect()
 }
 
-/// Returns a term higher than any that the node has seen, for algorithms that do not persist terms. The term is at
-/// least the wall clock's time in milliseconds, so terms usually keep increasing across a restart. A restarted node may
-/// reuse a term if its clock has jumped backward.
+/// Returns a term that is higher than `highest_seen`. The strategies that do not persist terms use this function.
+///
+/// The term is never less than the wall-clock time in milliseconds, so terms usually keep increasing across a restart.
+/// However, a restarted node may reuse a term if its clock has jumped backward.
 fn next_wall_clock_term(cx: &Context, highest_seen: Term) -> Term {
     let wall_clock = cx.wall_clock().as_millis() as Term;
     wall_clock.max(highest_seen + 1)

@@ -15,8 +15,8 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "lease")]
     strategy: Strategy,
 
-    /// Directory for terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else to a new
-    /// temporary directory, which does not survive a restart. Used by --strategy lease.
+    /// Directory for terms and votes, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if set. Otherwise the
+    /// data is temporary and does not survive a restart. Used by --strategy lease.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
@@ -24,8 +24,8 @@ struct Arguments {
     #[arg(long, value_name = "MS", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(10..))]
     lease: u64,
 
-    /// Speeds of the monotonic clocks of n0, n1 and so on, from 0.1 to 10. Unlisted nodes run at speed 1. Leases are unsafe
-    /// if the speeds differ by more than 1%.
+    /// Rates of the monotonic clocks of n0, n1 and so on, each from 0.1 to 10. Unlisted nodes use rate 1. Leases are
+    /// unsafe if the rates differ by more than 1%.
     #[arg(long, value_name = "RATE,…", value_delimiter = ',', value_parser = parse_clock_rate)]
     clock_rates: Vec<f64>,
 }

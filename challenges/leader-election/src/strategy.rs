@@ -1,4 +1,4 @@
-//! Selects a step of the lesson by name.
+//! Selects one of the election strategies that the lesson in `README.md` presents.
 
 use clap::ValueEnum;
 use glomers::{Context, Result};
@@ -6,16 +6,16 @@ use raft::Disk;
 
 use crate::{Clock, LeaderElection, Timing};
 
-/// How a leader is chosen: the steps of the lesson, in its order.
+/// How a leader is chosen. The variants appear in the same order as in the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// The first live node in the list leads. Wrong: a partition causes split brain.
+    /// The leader is the first live node in the node list. Wrong: a partition causes split brain.
     FirstLive,
-    /// The live node with the highest id leads. Wrong: a partition causes split brain.
+    /// The leader is the live node with the highest ID. Wrong: a partition causes split brain.
     Bully,
-    /// The first live node leads if it hears from a quorum. Wrong: a one-way partition causes split brain.
+    /// Like `first-live`, but the leader must hear from a majority. Wrong: a one-way partition causes split brain.
     Majority,
-    /// A quorum grants the leader a lease.
+    /// A majority grants the leader a lease.
     Lease,
 }
 

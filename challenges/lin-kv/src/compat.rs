@@ -1,11 +1,12 @@
-//! Public items that are kept for backward compatibility. Neither the lesson nor the binary uses them.
+//! Public items that exist only for backward compatibility. The lin-kv lesson and the `lin-kv` binary do not use them.
 
-/// Adapts the one-file solution (`simple.rs`) to `StepNode`, the node type of the lesson's steps.
+/// Lets the one-file Raft solution (`simple.rs`) run inside a `StepNode`, the wrapper that the steps of the lesson use.
 pub mod small_raft {
     use glomers::{Context, Node, Result};
 
     use crate::simple::{Reply, Request};
     use crate::steps::node::StepNode;
+    // `Watched` is the one-file solution, extended to report its state for the lesson's diagrams.
     pub use crate::steps::watched::Watched as SmallRaft;
 
     impl Node for StepNode<SmallRaft> {

@@ -5,13 +5,13 @@
 //! entries in order, and the leader then replies to the client. Reads go through the log too, so a
 //! deposed leader cannot return a stale value: it cannot commit the read.
 //!
-//! Names and order follow Figure 2 of Ongaro and Ousterhout, *In Search of an Understandable
-//! Consensus Algorithm*: the state, the two RPCs, and the rules for servers. § cites its sections.
+//! The code follows Figure 2 of Ongaro and Ousterhout, *In Search of an Understandable Consensus
+//! Algorithm*: first the state, then the two RPCs, then the rules. § marks a section of that paper.
 //!
-//! This survives partitions, pauses, the loss of a minority, and lost, duplicated or reordered
-//! messages between servers. It does not survive a restart, because terms, votes and logs are only
-//! in memory. A link that fails in one direction can stall it until the link heals. The log grows
-//! without bound, and the set of servers is fixed.
+//! The store survives partitions, pauses, the failure of a minority of servers, and lost,
+//! duplicated or reordered messages between servers. It does not survive a restart, because terms,
+//! votes and logs are only in memory. If a link fails in only one direction, the store can stall
+//! until the link heals. The log grows without bound, and the set of servers is fixed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -19,14 +19,14 @@ use std::ops::Range;
 use glomers::prelude::*;
 use glomers::sync::oneshot;
 
-/// How long a server waits for a leader before it starts an election. It must be well above a round
-/// trip. Each wait is random, so that one server usually times out before the others (§5.2).
+/// How long a server waits for a leader before it starts an election. This must be much longer than
+/// a round trip. Each wait is random, so that one server usually times out first (§5.2).
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(500)..Duration::from_millis(1000);
 
-/// The time between heartbeats. Several fit into an election timeout, so losing one is harmless.
+/// The time between heartbeats. It is short enough that one lost heartbeat causes no election.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The resolution of the timers. A longer tick would make more election timeouts coincide.
+/// The timer resolution. With a longer tick, servers would more often time out simultaneously.
 const TICK: Duration = Duration::from_millis(10);
 
 type Term = u64;
@@ -36,29 +36,29 @@ type Index = usize;
 
 #[derive(Default)]
 pub struct Server {
-    // The paper keeps the first three fields on disk.
+    // In the paper, the first three fields are persistent. Here, they are only in memory.
     pub current_term: Term,
     voted_for: Option<NodeId>,
-    /// The first entry has index 1. Index 0 holds a placeholder of term 0, on which all logs agree.
+    /// Real entries start at index 1. Every log has the same placeholder, with term 0, at index 0.
     pub log: Vec<Entry>,
 
     pub commit_index: Index,
     last_applied: Index,
-    /// The state machine: the value of each key, by the key's JSON text.
+    /// The state machine: a map from each key, serialized as JSON, to its value.
     store: BTreeMap<String, Value>,
     pub role: Role,
     /// The leader of the current term, once it is known.
     leader_id: Option<NodeId>,
-    /// The time left until a leader sends a heartbeat, or any other server starts an election.
+    /// The time left until the next heartbeat (on a leader) or election (on any other server).
     timer: Duration,
 
     /// On a candidate: the servers that have voted for it.
     votes: BTreeSet<NodeId>,
-    /// On a leader: the next entry to send to each follower. It is optimistic, and can move back.
+    /// On a leader: the next index to send to each follower. It moves back after a rejection.
     next_index: BTreeMap<NodeId, Index>,
     /// On a leader: the highest index that each follower has acknowledged. It never moves back.
     match_index: BTreeMap<NodeId, Index>,
-    /// The clients that wait for a result, by their entry's index. They keep waiting across terms.
+    /// The clients that are waiting for a result, keyed by log index. They wait across terms.
     clients: BTreeMap<Index, oneshot::Sender<Result<Reply>>>,
 }
 
@@ -105,7 +105,7 @@ fn quorum(cx: &Context) -> usize {
     cx.nodes().len() / 2 + 1
 }
 
-// The RPCs. A reply is a message of its own, so no server ever waits for another.
+// The RPCs. Each reply is sent as a separate message, so the caller never blocks.
 
 #[derive(Serialize, Deserialize)]
 pub struct RequestVote {
@@ -138,8 +138,8 @@ pub struct AppendEntriesReply {
 }
 
 impl Server {
-    /// Grants at most one vote per term (§5.2), and only to a candidate whose log is at least as up
-    /// to date as this one. A candidate that lacks a committed entry therefore loses (§5.4.1).
+    /// Grants at most one vote per term (§5.2). The candidate's log must be at least as up to date
+    /// as this server's log, so a candidate that lacks a committed entry cannot win (§5.4.1).
     fn on_request_vote(&mut self, rpc: RequestVote, cx: &Context) {
         self.observe_term(rpc.term, cx);
         let candidate = NodeId::from(cx.sender());
@@ -157,8 +157,8 @@ impl Server {
         cx.send(cx.sender(), &Request::RequestVoteReply(reply));
     }
 
-    /// Follows the leader of the current term, and accepts its entries if this log has the entry
-    /// that precedes them. The two logs are then identical up to the last new entry (§5.3).
+    /// Accepts the sender as leader if its term is current. Stores its entries if this log has the
+    /// entry that precedes them. The two logs then match up to the last new entry (§5.3).
     fn on_append_entries(&mut self, rpc: AppendEntries, cx: &Context) {
         self.observe_term(rpc.term, cx);
         let is_from_leader = rpc.term == self.current_term;
@@ -173,12 +173,12 @@ impl Server {
         let match_index = if success {
             let last_new_index = rpc.prev_log_index + rpc.entries.len();
             self.append_after(rpc.prev_log_index, rpc.entries);
-            // Commit only up to the new entries. Later ones may come from an earlier leader.
+            // Do not commit beyond the new entries. The rest of the log may be from an old leader.
             self.commit(rpc.leader_commit.min(last_new_index));
             last_new_index
         } else {
-            // In the paper, the leader retries from one entry earlier. Here it retries after the
-            // committed entries, which every leader has. That repairs any log in one round trip.
+            // In the paper, the leader goes back one entry per retry. Here, it goes back to this
+            // server's commit index. All leaders have the committed entries, so one retry suffices.
             self.commit_index.min(rpc.prev_log_index.saturating_sub(1))
         };
         let reply = AppendEntriesReply {
@@ -287,7 +287,7 @@ impl Server {
         self.replicate(cx);
     }
 
-    /// Appends a client's operation. Returns a channel that gets the result once it is committed.
+    /// Appends a client's operation. The returned channel gets the result once the entry commits.
     fn propose(&mut self, operation: Operation, cx: &Context) -> oneshot::Receiver<Result<Reply>> {
         let term = self.current_term;
         self.log.push(Entry { term, operation });
@@ -307,8 +307,8 @@ impl Server {
         self.timer = HEARTBEAT_INTERVAL;
     }
 
-    /// Sends a follower the log from its `next_index` on, and assumes that the message arrives. If
-    /// it is lost, the follower rejects the next one, which moves `next_index` back.
+    /// Sends a follower all entries from its `next_index` onward, and assumes that they arrive. If
+    /// they are lost, the follower rejects the next request, and `next_index` moves back.
     fn send_append_entries(&mut self, follower: &str, cx: &Context) {
         let next_index = self.next_index[follower];
         let request = Request::AppendEntries(AppendEntries {
@@ -341,8 +341,8 @@ impl Server {
         }
     }
 
-    /// Commits the last entry that a quorum has, if it is from the current term. An entry from an
-    /// earlier term can be on a quorum and still be overwritten (§5.4.2, Figure 8).
+    /// Commits the last entry that a quorum has stored, if that entry is from the current term. An
+    /// older entry can still be overwritten after a quorum has stored it (§5.4.2, Figure 8).
     fn advance_commit_index(&mut self, cx: &Context) {
         let index = self.quorum_index(cx);
         if self.log[index].term == self.current_term {
@@ -350,7 +350,7 @@ impl Server {
         }
     }
 
-    /// Returns the highest index that a quorum has, counting this leader.
+    /// Returns the index of the last entry that a quorum has stored. The leader counts itself.
     pub fn quorum_index(&self, cx: &Context) -> Index {
         let mut indexes: Vec<Index> = self.match_index.values().copied().collect();
         indexes.push(self.last_log_index());
@@ -397,7 +397,7 @@ impl Operation {
     }
 }
 
-// The node, which connects a server to its clients (§8), the network and the clock
+// The node, which connects a `Server` to its clients (§8), the network and the clock
 
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -462,8 +462,8 @@ impl Raft {
         }
     }
 
-    /// Forwards a client's operation to the leader, or executes it here. It is never retried: after
-    /// a timeout the leader may have appended it, so the client must see an unknown outcome.
+    /// Forwards a client's operation to the leader, or executes it here. Never retries: after a
+    /// timeout the outcome is unknown, because the leader may have appended the operation.
     async fn submit(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
         let leader_id = self.server.borrow().leader_id.clone();
         match leader_id {
@@ -476,7 +476,7 @@ impl Raft {
         }
     }
 
-    /// Appends an operation to the log and waits for its result. Fails if this node does not lead.
+    /// Appends an operation to the log and waits for its result. Fails on any node but the leader.
     async fn execute(&self, operation: Operation, cx: &Context) -> Result<Option<Reply>> {
         if self.server.borrow().role != Role::Leader {
             return Err(Error::temporarily_unavailable("no leader is available"));

@@ -1,4 +1,5 @@
-//! Selects a step of the lesson by name.
+//! Selects an implementation of the store by name. The lesson in `README.md` develops these implementations step by
+//! step.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -18,14 +19,14 @@ pub enum Strategy {
     Copies,
     /// The first node serves all requests. The store is lost if that node dies.
     Primary,
-    /// The next node takes over from a silent primary. Wrong: a partition causes split brain.
+    /// A backup takes over if the primary stops responding. Wrong: a partition causes split brain.
     Successor,
-    /// The next node takes over, and every operation needs a quorum.
+    /// Like `successor`, but every operation needs a quorum.
     Majority,
     /// The one-file solution: Raft, with its log in memory.
     #[value(alias = "small-raft")]
     Simple,
-    /// The raft package, which persists its log on disk.
+    /// Raft from the `raft` crate, with its log on disk.
     Raft,
 }
 
@@ -46,6 +47,7 @@ impl Strategy {
             Self::Primary => AnyNode::new(StepNode(Primary::default())),
             Self::Successor => AnyNode::new(StepNode(Successor::alone())),
             Self::Majority => AnyNode::new(StepNode(Successor::with_majority(cx))),
+            // `Watched` wraps the one-file Raft, and reports its state for the diagrams.
             Self::Simple => AnyNode::new(Watched::new(cx)),
             Self::Raft => AnyNode::new(LinKv::new(cx, disk()?, options)?),
         })

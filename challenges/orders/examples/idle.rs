@@ -1,10 +1,10 @@
-//! Measures the memory use of a node with 1,000 active orders, after 1,000 and after 1,000,000 orders in total. An
-//! order is active if it was requested recently. The node moves the other, idle orders from memory to an archive on
-//! disk.
+//! Measures a node's memory use twice: after 1,000 orders, and after 1,000,000 orders. In both cases, 1,000 orders are
+//! *active*, which means that they were requested recently. All other orders are *idle*, and the node moves them from
+//! memory to an archive on disk.
 //!
-//! Runs the release binary as a single-node cluster, with its log on a real disk: `cargo build --release -p orders &&
-//! cargo run --release -p orders --example idle`. An optional argument sets the order count of the second
-//! measurement.
+//! This program starts the release build of `orders` as a single-node cluster that writes to a real disk. To run it,
+//! use `cargo build --release -p orders && cargo run --release -p orders --example idle`. An optional argument sets the
+//! number of orders for the second measurement.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,18 +16,18 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-/// Number of orders that are requested repeatedly, which keeps them in memory.
+/// The number of orders that this program keeps active by requesting them repeatedly.
 const ACTIVE_ORDERS: u64 = 1000;
 
-/// Number of requests in flight.
+/// The maximum number of requests in flight.
 const MAX_IN_FLIGHT: usize = 200;
 
-/// The node's `--idle` option: the seconds without a request after which an order is idle. It is short enough that only
-/// about 1,000 orders are active even while thousands of new orders arrive per second.
+/// The value of the node's `--idle` option. An order becomes idle after this many seconds without a request. Thousands
+/// of new orders arrive per second, so the time must be this short to keep the number of active orders near 1,000.
 const IDLE_SECS: &str = "0.2";
 
-/// Seconds during which only the active orders are requested. Must be longer than `IDLE_SECS`, so that all other orders
-/// go idle.
+/// The waiting time before a measurement, in seconds. During this time, only the active orders are requested. It must
+/// be longer than `IDLE_SECS`, so that all other orders become idle.
 const SETTLE_SECS: u64 = 10;
 
 /// A node process, with its stdin and stdout.
@@ -88,7 +88,8 @@ impl Node {
         Ok(replies.into_values().collect())
     }
 
-    /// Places orders, and retries each until it is accepted. An order may time out on a busy machine.
+    /// Places the orders with the given numbers. A request may time out on a busy machine, so each order is retried
+    /// until it is accepted.
     fn place_orders(&mut self, orders: impl Iterator<Item = u64>) -> io::Result<()> {
         let orders = Vec::from_iter(orders);
         for batch in orders.chunks(MAX_IN_FLIGHT) {
@@ -116,7 +117,8 @@ impl Node {
     }
 }
 
-/// Returns an order request for one item each of one to three products, out of ten.
+/// Returns the request that places order `number`. The order contains one to three of the ten products, and one unit of
+/// each.
 fn order_request(number: u64) -> Value {
     let products = (0..=number % 3).map(|line| format!("p{}", (number + 3 * line) % 10));
     let lines = products.map(|product| json!([product, 1]));
@@ -131,8 +133,8 @@ fn directory_size(dir: &Path) -> io::Result<u64> {
     Ok(bytes)
 }
 
-/// Places `count` orders, lets all but the active ones go idle, and prints a row of the table. Returns the resident
-/// memory in MiB.
+/// Places `count` orders, waits until only `ACTIVE_ORDERS` of them are active, and prints the measurements as a table
+/// row. Returns the resident memory in MiB.
 fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
     let mut node = Node::start(data_dir)?;
     let restock = |product: u64| {
@@ -147,7 +149,8 @@ fn measure(count: u64, data_dir: &Path) -> io::Result<f64> {
         sleep(Duration::from_secs(1));
     }
     let resident_mib = node.memory_mib("VmRSS")?;
-    // A retried order is restored from the archive and is not sold again.
+    // Retry a sample of the orders. The node must restore the idle orders from its archive, and must not sell their
+    // products a second time.
     let step = (count / ACTIVE_ORDERS) as usize;
     node.place_orders((0..count).step_by(step))?;
     let products =

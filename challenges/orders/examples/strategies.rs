@@ -1,5 +1,5 @@
-//! Compares the shop's replication strategies in simulation. Run it with `make orders`. An optional argument selects
-//! the scenarios to run by a substring of their names.
+//! Compares the replication strategies of the `orders` challenge in simulation. Run it with `make orders`. To run only
+//! some scenarios, pass a substring of their names as the argument.
 
 #[path = "../tests/orders/cluster.rs"]
 mod cluster;
@@ -35,8 +35,8 @@ const DURATION: Duration = secs(20);
 struct Scenario {
     name: &'static str,
     nodes: usize,
-    /// Number of spares: nodes at the end of the node list that start without shards. Only the `sharded` strategy
-    /// supports spares. The other strategies treat all nodes alike.
+    /// Number of *spares*: nodes that initially store no shards. They are the last nodes in the node list. Only the
+    /// `sharded` strategy supports spares. The other strategies treat all nodes alike.
     spares: usize,
     faults: fn() -> Vec<Schedule>,
 }
@@ -53,7 +53,8 @@ const SCENARIOS: [Scenario; 5] = [
         nodes: 7,
         spares: 2,
         faults: || {
-            // The nodes stay dead until the load ends. They restart then only because the final reads query every node.
+            // The nodes stay dead for as long as clients generate load. Afterward they must restart, because the final
+            // reads query every node.
             let kill = |node, time| Kill::of(Target::Node(node)).between(time, DURATION);
             vec![kill(0, secs(3)), kill(1, secs(10))]
         },
@@ -83,6 +84,7 @@ impl Scenario {
         let load = load().rate(200.0).concurrency(50).time_limit(DURATION);
         simulation.run(match self.spares {
             0 => load,
+            // Omit the usual fault-free period at the end, so that the killed nodes stay dead.
             _ => load.fault_free_tail(secs(0)),
         })
     }
@@ -91,8 +93,9 @@ impl Scenario {
 /// The metrics of one table row.
 #[derive(Default)]
 struct Metrics {
-    /// Number of orders that got a successful reply, in all runs together.
+    /// Number of orders that got a successful reply, summed over all runs.
     orders: usize,
+    /// The fraction of operations that succeeded, averaged over all runs.
     ok_fraction: f64,
     latencies: Vec<Duration>,
     /// Number of runs with each kind of anomaly.

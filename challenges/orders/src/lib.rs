@@ -1,14 +1,18 @@
-//! A shop on sharded Raft groups. Orders take products from stock, and a payment may arrive before or after its
-//! order. Any node can serve any request.
+//! An online shop that runs on sharded Raft groups. Each order removes products from the stock. A payment may arrive
+//! before or after the order that it pays for. Any node can serve any request.
 //!
-//! A consistent-hash [`Ring`] assigns each product and each order to a shard, and each shard to three nodes (module
-//! `placement`). Module [`shop`] defines the state machine of a shard. Module `consensus` replicates that state
-//! machine with Raft groups, which share one log file per node. The groups also move shards off dead nodes and onto
-//! newly joined nodes (module `registration`). Idle orders move from memory to the [`archive`]. Module `node` routes
-//! requests to shard leaders, and module `orders` coordinates the phases of an order: reserve, settle and decide.
+//! - A consistent-hash [`Ring`] assigns each product and each order to a shard, and each shard to three nodes (module
+//!   `placement`).
+//! - Module [`shop`] defines the state machine of a shard.
+//! - Module `consensus` replicates that state machine, with one Raft group per shard. All groups on a node share one
+//!   log file. The groups also move shards away from dead nodes, and onto nodes that have just joined (module
+//!   `registration`).
+//! - Module [`archive`] stores the orders that were evicted from memory because they were idle.
+//! - Module `node` routes requests to shard leaders.
+//! - Module `orders` coordinates the three phases of an order: *reserve*, *settle* and *decide*.
 //!
-//! The README builds up to this solution in steps, which reuse as much of the solution's code as possible. [`Strategy`]
-//! lists the steps, and module `steps` implements them. Some of the steps use primary-backup replication (module
+//! The README builds up to this solution in steps. [`Strategy`] lists the steps, and module `steps` implements them.
+//! The steps reuse as much of the final solution's code as possible. Some steps use primary-backup replication (module
 //! `steps::primary`) instead of Raft groups.
 
 mod hardened;
@@ -50,18 +54,19 @@ pub struct Options {
     pub shards: u32,
     /// Time after which a client's request fails. Should be less than the client's own timeout.
     pub request_timeout: Duration,
-    /// Number of nodes, at the end of the node list, that start without shards. Must be the same on all nodes. These
-    /// spare nodes register with the cluster later, and are then assigned shards.
+    /// Number of spare nodes. The spares are the last nodes in the node list. They start without shards, and are
+    /// assigned shards after they register with the cluster. The number must be the same on all nodes.
     pub spares: usize,
-    /// Time before the first spare registers, and between later registrations. With zero, all spares register as
-    /// soon as they start.
+    /// Time until the first spare registers, and also the time between one registration and the next. If it is zero,
+    /// all spares register as soon as they start.
     pub join_interval: Duration,
-    /// Time after which the replicas of an unresponsive node move to other nodes. With `None`, replicas are never
-    /// moved off unresponsive nodes.
+    /// How long a node may be unresponsive before its replicas move to other nodes. If it is `None`, an unresponsive
+    /// node keeps its replicas forever.
     pub replace_after: Option<Duration>,
-    /// Time without requests after which an order may be evicted from memory.
+    /// How long an order must go without requests before it may be evicted from memory.
     pub idle: Duration,
-    /// Size in bytes that the log file must reach before a snapshot replaces it because of its size.
+    /// The log file is compacted into a snapshot when it has grown too large. This is the minimum size, in bytes, that
+    /// counts as too large. Other events can trigger compaction earlier.
     pub log_bytes_min: u64,
 }
 
@@ -93,7 +98,7 @@ pub enum Request {
         product: String,
         quantity: u64,
     },
-    /// Places an order. Each line is a product and a quantity. Either all lines are sold, or none.
+    /// Places an order. Each of its `lines` is a product and a quantity. Either all lines are sold, or none.
     Order {
         order: String,
         lines: Vec<(String, u64)>,
@@ -106,11 +111,11 @@ pub enum Request {
     Stock { product: String },
     /// Reads the sales statistics of a product.
     Statistics { product: String },
-    /// A batch of requests to shard leaders and replies from shard leaders.
+    /// A batch of messages between a node and shard leaders. It can hold both requests and replies.
     Shards(batching::ShardsMessage),
-    /// Sales statistics for products that the receiver does not replicate.
+    /// Sales statistics, sent to a node that does not store these products itself.
     Sales(statistics::SalesMessage),
-    /// The nodes that have joined.
+    /// Lists the nodes that have joined the cluster.
     Joined(registration::JoinedMessage),
     /// A message between the Raft groups of two nodes.
     Raft(consensus::Message),
@@ -130,7 +135,7 @@ pub enum Request {
 pub enum Reply {
     /// The stock was added.
     RestockOk {},
-    /// The decision on the order.
+    /// Reports whether the order was accepted or rejected.
     OrderOk { status: OrderStatus },
     /// The state of the payment.
     PayOk { status: PaymentStatus },
@@ -139,13 +144,13 @@ pub enum Reply {
         status: OrderStatus,
         payment: Option<String>,
     },
-    /// Items restocked minus items sold.
+    /// The current stock: the number of items restocked minus the number sold.
     StockOk { stock: u64 },
     /// The number of accepted orders, and the number of items sold.
     StatisticsOk { orders: u64, sold: u64 },
     /// Acknowledges a sales update.
     SalesOk {},
-    /// Acknowledges the list of joined nodes.
+    /// Acknowledges a `Joined` message.
     JoinedOk {},
     /// The reply to a message of primary-backup replication.
     PrimaryOk { answer: primary::Answer },
@@ -189,8 +194,8 @@ enum Shop {
 }
 
 impl Orders {
-    /// Creates a node whose shards are Raft groups of three replicas. `disk` holds their log, and `files` holds the
-    /// archived orders.
+    /// Creates a node that replicates each shard in a Raft group of three nodes. `disk` holds the Raft log, and `files`
+    /// holds the archived orders.
     ///
     /// # Errors
     ///
@@ -205,8 +210,8 @@ impl Orders {
         Ok(Self(Shop::Consensus(node, registration)))
     }
 
-    /// Creates a node whose shards are Raft groups. Each shard sells its part of an order independently. If one shard
-    /// lacks stock, the order is partially sold.
+    /// Creates a node that replicates each shard in a Raft group. Each shard sells its part of an order independently.
+    /// If one shard lacks stock, the order is only partially sold.
     ///
     /// # Errors
     ///
@@ -221,7 +226,8 @@ impl Orders {
         Ok(Self(Shop::IndependentParts(node, registration)))
     }
 
-    /// Creates a node that forwards requests to the first node, which keeps the stock in memory.
+    /// Creates a node for the strategy in which the first node of the cluster keeps all stock in memory. The other
+    /// nodes forward their requests to that node.
     pub fn one_node(cx: &Context, options: &Options) -> Self {
         let replicas = OneNode::new(cx);
         let contacts = replicas.contacts();
@@ -230,15 +236,15 @@ impl Orders {
         )))
     }
 
-    /// Creates a node that elects a primary with the Bully algorithm. The primary replicates to all live nodes. This
-    /// strategy oversells during a partition.
+    /// Creates a node that elects a primary with the Bully algorithm. The primary replicates its commands to all live
+    /// nodes. This strategy oversells during a partition.
     pub fn bully(cx: &Context, options: &Options) -> Self {
         let members: BTreeMap<ShardId, _> = [(0, cx.nodes().to_vec())].into();
         Self::with_primary_backup(cx, HighestId::new(cx), members, options)
     }
 
-    /// Creates a node that treats the first live replica of each shard as that shard's primary. This strategy
-    /// oversells during a partition, and loses unreplicated commands in a crash.
+    /// Creates a node for the strategy in which each shard's primary is its first live replica. This strategy oversells
+    /// during a partition, and loses unreplicated commands in a crash.
     pub fn ring(cx: &Context, options: &Options) -> Self {
         let members = Placement::new(options.shards, cx.nodes(), 0).initial_replicas();
         Self::with_primary_backup(cx, FirstLive, members, options)
@@ -264,7 +270,7 @@ fn create_raft_node(
 ) -> Result<(ShopNode<Groups>, Registration)> {
     let placement = Placement::new(options.shards, cx.nodes(), options.spares);
     let registration = Registration::new(cx, &placement, options);
-    // If shards can move, any node may hold any shard.
+    // `contacts` lists, for each shard, the nodes that may hold a replica. If shards can move, that is every node.
     let contacts = if options.replace_after.is_some() || placement.has_spares() {
         placement.contacts()
     } else {
@@ -327,7 +333,7 @@ impl Node for Orders {
     }
 }
 
-/// Handles a client request, or a message between nodes that is common to all strategies.
+/// Handles the requests that all strategies share: client requests, and some of the messages between nodes.
 async fn handle_common_request<R: Replicas>(
     node: &ShopNode<R>,
     request: Request,

@@ -1,4 +1,4 @@
-//! The `orders` binary: the solution and the steps that lead to it.
+//! The `orders` binary, which runs the final solution or any earlier step of the lesson.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -16,31 +16,34 @@ struct Arguments {
     #[arg(long, visible_alias = "policy", value_enum, default_value = "sharded")]
     strategy: Strategy,
 
-    /// Directory for the Raft logs and order archives, with one subdirectory per node. Defaults to $EDDY_DATA_DIR, or else
-    /// to a new temporary directory, which does not survive a restart. Used by --strategy one-log, parts and sharded.
+    /// Directory for the Raft logs and order archives, with one subdirectory per node. Defaults to $EDDY_DATA_DIR if
+    /// that is set. Otherwise, each start uses a new temporary directory. Used by the strategies `one-log`, `parts` and
+    /// `sharded`.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
 
-    /// Number of shards, which must be the same on all nodes and across restarts. Used by --strategy ring, parts and
-    /// sharded.
+    /// Number of shards, which must be the same on all nodes and across restarts. Used by the strategies `ring`,
+    /// `parts` and `sharded`.
     #[arg(long, default_value_t = Options::default().shards, value_parser = clap::value_parser!(u32).range(1..=1024))]
     shards: u32,
 
-    /// Number of nodes, at the end of the node list, that start without shards and join later. It must be the same on all
-    /// nodes. Used by --strategy sharded.
+    /// Number of spares: nodes that start without shards and join later. The spares are the last nodes in the node
+    /// list. The number must be the same on all nodes. Used by the strategy `sharded`.
     #[arg(long, value_name = "COUNT", default_value_t = 0)]
     spares: usize,
 
-    /// Seconds before the first spare joins, and between later joins. With 0, all spares join as soon as they start.
+    /// Seconds between joins: the first spare joins after one interval, the second after two, and so on. With 0, all
+    /// spares join immediately.
     #[arg(long, value_name = "SECONDS", default_value = "0", value_parser = parse_seconds)]
     join_interval: Duration,
 
-    /// Seconds after which the replicas of an unresponsive node move to other nodes. By default they never move. Used by
-    /// --strategy sharded.
+    /// Seconds that a node may be unresponsive before its replicas move to other nodes. By default they never move.
+    /// Used by the strategy `sharded`.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     replace_after: Option<u64>,
 
-    /// Seconds without a request after which an order can move from memory to the archive. Used by --strategy sharded.
+    /// Seconds that an order must be idle (get no requests) before it can move from memory to the archive. Used by the
+    /// strategy `sharded`.
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = parse_seconds)]
     idle: Duration,
 

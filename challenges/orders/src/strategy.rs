@@ -1,4 +1,5 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of `--strategy`: the ways to implement a shop that sells products from a limited stock. The lesson
+//! (`README.md`) presents them in this order.
 
 use clap::ValueEnum;
 use glomers::{Context, Result};
@@ -7,26 +8,26 @@ use raft::Disk;
 use crate::hardened::archive::Files;
 use crate::{Options, Orders};
 
-/// How the stock is replicated and orders commit: the steps of the lesson, in order.
+/// How the shop replicates its stock and commits orders. Each strategy is a step of the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// One node holds the stock. The shop is unavailable if that node dies.
+    /// One node holds all the stock. The shop is unavailable if that node dies.
     OneNode,
-    /// The node with the highest id is primary, and the others are backups. Wrong: a partition causes split brain.
+    /// The node with the highest ID is the primary, and the others are backups. Wrong: a partition causes split brain.
     Bully,
-    /// The first live replica of each shard is primary. Wrong: a partition causes split brain.
+    /// Each shard's primary is its first live replica. Wrong: a partition causes split brain.
     Ring,
-    /// Three nodes replicate one log of all orders with Raft.
+    /// Three nodes use Raft to replicate one log of all orders.
     OneLog,
-    /// Each shard has a Raft log and sells its part of an order. Wrong: an order can be half sold.
+    /// Each shard has a Raft log and sells its products independently. Wrong: an order can be partly filled.
     Parts,
-    /// Each shard reserves its part of an order, and sells it only if all reservations succeed.
+    /// Each shard first reserves its products. An order is filled only if all reservations succeed.
     Sharded,
 }
 
 impl Strategy {
-    /// Creates a node that follows this strategy. Only the Raft-based strategies call `storage`, which opens the disk
-    /// and the archive files.
+    /// Creates a node that follows this strategy. Only the Raft-based strategies call `storage`. That callback opens
+    /// the disk that holds the Raft logs, and the files in which old orders are archived.
     ///
     /// # Errors
     ///

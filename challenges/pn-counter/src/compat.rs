@@ -7,11 +7,11 @@ pub mod merge {
     use crate::simple::{Counter, Gossip};
     use crate::steps::node::{Step, try_into_i64};
 
-    /// A counter that stores the latest total of each incarnation of each node. A node begins a new incarnation
-    /// whenever it restarts.
+    /// A counter that stores a separate total for each *incarnation* of each node. A node begins a new incarnation
+    /// whenever it restarts. `Merge` is an old name for `Counter`.
     pub type Merge = Counter;
 
-    /// A gossip message with all totals that the sender has seen.
+    /// A gossip message with all totals that the sender knows. `Known` is an old name for `Gossip`.
     pub type Known = Gossip;
 
     impl Step for Merge {

@@ -1,8 +1,11 @@
 //! A replicated counter that supports increments and decrements, and needs no coordination.
 //!
+//! The crate's README is a lesson that develops the solution in steps.
+//!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `changes`, `retry` and `totals`.
-//! - [`hardened`] has [`PnCounter`], the default solution, which builds on [`dissemination`].
+//! - [`steps`] contains the lesson's other steps: `changes`, `retry` and `totals`.
+//! - [`hardened`] contains [`PnCounter`], the final solution, which the binary runs by default. It broadcasts updates
+//!   with the [`dissemination`] crate.
 
 pub mod hardened;
 pub mod steps;

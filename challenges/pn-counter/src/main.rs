@@ -1,4 +1,4 @@
-//! The `pn-counter` binary: runs the solution or an earlier step of the lesson.
+//! The `pn-counter` binary. It runs either the final solution or an earlier step of the lesson in the crate's README.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -13,8 +13,8 @@ struct Args {
     /// The step of the lesson to run. The default is the final solution.
     #[arg(long, visible_alias = "policy", value_enum, default_value = "rounds")]
     strategy: Strategy,
-    /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Used by --strategy
-    /// rounds.
+    /// Milliseconds between gossip rounds. A longer interval means fewer messages and higher latency. Applies only to
+    /// `--strategy rounds`.
     #[arg(long, visible_alias = "round-ms", value_name = "MS", default_value_t = ROUND.as_millis() as u64)]
     round: u64,
 }

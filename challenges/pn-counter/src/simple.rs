@@ -1,20 +1,20 @@
 //! A PN-Counter in one file: a state-based CRDT.
 //!
-//! Every node keeps the total of its own clients' adds, and the counter is the sum of all totals. At
-//! a fixed interval, a node sends every total that it knows to the other nodes. A total has a single
-//! writer, which numbers its *versions*, and a merge keeps the higher version. That is commutative,
-//! associative and idempotent, so the replicas converge however the messages arrive.
+//! Every node keeps the total of its own clients' additions. The counter is the sum of all totals.
+//! At a fixed interval, a node sends all known totals to the other nodes. Each total has a single
+//! writer and a *version* number, and merging keeps the higher version. Merging is commutative,
+//! associative and idempotent, so the replicas converge in any delivery order.
 //!
-//! This survives partitions and lost, duplicated or reordered messages. It survives restarts too,
-//! because each *incarnation* (one run of a node) keeps its total under a new name. However, a
-//! crash loses the adds that no other node has received yet. The state grows with every restart.
+//! The counter tolerates partitions and lost, duplicated or reordered messages. A restart never
+//! overwrites a total, because each *incarnation* (one run of a node) has its own total. However, a
+//! crash loses the additions that no other node has received. The state grows with every restart.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// The time between two messages to the same node. An add reaches all nodes within one interval and
-/// one hop, so a longer interval saves messages but makes reads staler.
+/// The time between gossip rounds. An addition reaches all nodes within one interval plus one
+/// network delay, so a longer interval saves messages but makes reads staler.
 const GOSSIP_INTERVAL: Duration = Duration::from_millis(600);
 
 #[derive(Deserialize)]
@@ -39,7 +39,7 @@ pub struct Gossip {
     totals: BTreeMap<String, Total>,
 }
 
-/// One incarnation's adds: `version` counts them, and `sum` has 128 bits to avoid overflow.
+/// One incarnation's total. `version` counts its additions. `sum` has 128 bits to avoid overflow.
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct Total {
     version: u64,

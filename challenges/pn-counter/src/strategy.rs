@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of `--strategy`: the ways to replicate the counter. The lesson (`README.md`) presents them in this order.
 
 use clap::ValueEnum;
 use dissemination::Windows;
@@ -11,19 +11,19 @@ use crate::steps::retry::Retry;
 use crate::steps::totals::Totals;
 use crate::{PnCounter, ROUND};
 
-/// What nodes send each other: the steps of the lesson, in order.
+/// How nodes replicate the counter. Each strategy is a step of the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Send each delta once. Wrong: a lost message loses the delta.
     Changes,
-    /// Retry each delta until it is acknowledged. Wrong: a retry can be counted twice.
+    /// Resend each delta until it is acknowledged. Wrong: a delta can be counted twice.
     Retry,
-    /// Gossip each node's own total. Wrong: a restarted node loses its old total.
+    /// Each node gossips the total of its own deltas. Wrong: a restart resets that total.
     Totals,
-    /// The one-file solution: keep one total per incarnation of a node, and gossip all totals.
+    /// The one-file solution: gossip all totals, and start a separate total after each restart.
     #[value(alias = "merge")]
     Simple,
-    /// Gossip in rounds, and send only the totals that the receiver lacks.
+    /// Gossip in periodic batches (rounds), and send only the totals that the receiver lacks.
     Rounds,
 }
 

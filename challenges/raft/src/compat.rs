@@ -1,4 +1,4 @@
-//! The deprecated names of the items that handle a lost disk.
+//! Deprecated aliases for the types and methods that deal with the loss of a node's disk.
 
 use crate::{Admission, AdmissionState, Participant, Wal};
 

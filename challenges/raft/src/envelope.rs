@@ -1,5 +1,5 @@
-//! The wire format of a packet. A packet may carry a *note*, which is data of the admission protocol. That protocol
-//! decides when a server with an empty disk may vote.
+//! The wire format of a packet. A packet may carry a *note* for the admission protocol, which decides when a server
+//! with an empty disk may vote.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,8 @@ use crate::admission::Note;
 use crate::message::{Packet, Rpc, Term};
 
 /// A [`Packet`] and its [`Note`]. Without a note, an envelope serializes to the same JSON as the packet.
-// The packet's fields are repeated because `#[serde(flatten)]` cannot parse `ExactJson`.
+// This struct repeats the packet's fields instead of using `#[serde(flatten)]`. A packet can contain raw JSON text
+// (`ExactJson`), which serde cannot parse inside a flattened field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope<C> {
     /// The sender's current term.

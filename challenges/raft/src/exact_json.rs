@@ -1,8 +1,8 @@
-//! JSON values that pass through a log unchanged, with integers of any size.
+//! JSON values that can be stored in the Raft log without losing the digits of large integers.
 //!
-//! `serde_json::Value` converts an integer beyond 64 bits to a float, which changes its digits. A store must
-//! return and compare values exactly. [`ExactJson`] therefore stores a value as canonical JSON text, in which
-//! integers keep all their digits.
+//! `serde_json::Value` converts an integer that does not fit in 64 bits to a float, which loses digits. A key-value
+//! store, however, must return and compare values exactly. [`ExactJson`] therefore holds a value as canonical JSON
+//! text, in which integers keep all their digits.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,8 +18,8 @@ const MAX_DEPTH: usize = 128;
 
 /// A JSON value with integers of any size.
 ///
-/// Equality ignores whitespace, the order of an object's fields, and string escapes. `1`, `1.0` and `"1"` are
-/// three different values.
+/// Equality ignores whitespace, the order of an object's fields, and how the characters of a string are escaped.
+/// However, `1`, `1.0` and `"1"` are three different values.
 #[derive(Clone, Debug, Serialize)]
 #[serde(transparent)]
 pub struct ExactJson(Rc<RawValue>);
@@ -96,8 +96,9 @@ fn canonicalize(text: &str, remaining_depth: usize) -> serde_json::Result<String
     }
 }
 
-/// Returns the canonical text of a number. Every integer is unchanged, except that `-0` becomes `0`. Any other number
-/// is converted to the shortest text of its nearest float, or is unchanged if it is too large for a float.
+/// Returns the canonical text of a number. Integers are unchanged, except that `-0` becomes `0`. Any other number is
+/// rounded to the nearest float and printed in its shortest form. If such a number is too large for a float, its text
+/// is unchanged.
 fn canonicalize_number(text: &str) -> String {
     match text {
         "-0" => "0".to_owned(),

@@ -1,30 +1,33 @@
 //! Raft consensus: a replicated log, and the state machines that apply its entries.
 //!
-//! The crate implements Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version,
-//! 2014), and is meant to be read alongside that paper. It uses the paper's names, and the comments cite the rules and
-//! figures that the code implements. "Dissertation" refers to Ongaro's 2014 dissertation. The README lists all rules
+//! The crate is meant to be read alongside the Raft paper: Ongaro and Ousterhout, "In Search of an Understandable
+//! Consensus Algorithm" (extended version, 2014). The code uses the paper's names, and the comments cite the paper's
+//! rules and figures. Comments that cite the "dissertation" mean Ongaro's 2014 dissertation. The README lists all rules
 //! and the differences from the paper.
 //!
 //! # Reading order
 //!
-//! 1. Modules `message`, `log` and `persistent` define the messages between servers and each server's persistent state.
+//! 1. Modules `message`, `log` and `persistent` define the messages that servers exchange and the state that each
+//!    server persists.
 //! 2. Module `server` implements the algorithm, [`Raft`], with no disk, network or clock. Start with its `mod.rs`, then
-//!    read `step`, `election` and `replication`, and finally `snapshot`, `reads`, `heartbeat` and `membership`. An
-//!    [`Output`] lists the actions for the *driver*, the code that performs a server's I/O. The driver must persist the
-//!    output's records first.
-//! 3. In modules `wal` and `disk`, [`Wal`] makes records durable on a [`Disk`]. That is either a [`FileDisk`] or one of
-//!    the simulated [`Disks`], which lose unsynced bytes in a crash.
-//! 4. In modules `admission` and `envelope`, [`Admission`] keeps a server with an empty disk out of the protocol until
-//!    the server cannot contradict any vote or acknowledgement that it has forgotten.
-//! 5. In modules `session` and `replica`, [`Replica`] runs these components on the node runtime and serves clients. It
+//!    read `step`, `election` and `replication`, and finally `snapshot`, `reads`, `heartbeat` and `membership`. The
+//!    server leaves all I/O to its caller, the *driver*. An [`Output`] tells the driver what to do, such as which
+//!    records to persist and which messages to send. The driver must persist the records before it does anything else.
+//! 3. Modules `wal` and `disk` make the records durable. The write-ahead log, [`Wal`], writes them to a [`Disk`]. A
+//!    [`FileDisk`] uses real files. [`Disks`] provides simulated disks, which lose unsynced bytes in a crash.
+//! 4. Modules `admission` and `envelope` handle a server that starts with an empty disk. Such a server may have
+//!    forgotten earlier votes and acknowledgements. [`Admission`] keeps the server out of the protocol until it can
+//!    take part without breaking those promises.
+//! 5. Modules `session` and `replica` serve clients. [`Replica`] runs all of the above inside a Maelstrom node. It
 //!    executes the commands of a [`StateMachine`] exactly once ([`Replica::execute`]) and serves linearizable reads
 //!    ([`Replica::read`]).
 //!
-//! [`ExactJson`] preserves clients' JSON values exactly as they pass through the log.
+//! [`ExactJson`] lets a client's JSON value pass through the log unchanged, even if it contains very large integers.
 //!
 //! # A replicated counter
 //!
-//! A node runs its replica in a background task, and passes all client requests and peer messages to that replica.
+//! In this example, each node runs a `Replica` in a background task. The node passes all client requests and peer
+//! messages to that replica.
 //!
 //! ```no_run
 //! use std::time::Duration;
@@ -103,6 +106,7 @@ pub use self::admission::{
     Admission, AdmissionState, DiskId, Floor, Founders, LogEnd, Note, Outbound, Participant,
     Purpose, Report, Status,
 };
+// The deprecated re-exports keep the names from earlier releases working.
 #[expect(deprecated, reason = "a released name")]
 pub use self::compat::Standing;
 pub use self::disk::{

@@ -1,15 +1,17 @@
-//! The in-memory replicated log. A snapshot may replace a prefix of its entries.
+//! The in-memory replicated log. A snapshot may replace a prefix of the log. Section and figure numbers refer to the
+//! Raft paper.
 
 use crate::message::{Appended, Command, Entry, Index, Term, Voters};
 
-/// The log entries after `last_included_index`. A snapshot replaces all earlier entries.
+/// The log entries after `last_included_index`. A snapshot replaces the entries up to and including that index.
 #[derive(Clone, Debug)]
 pub struct Log<C> {
     last_included_index: Index,
     last_included_term: Term,
     /// The element at position *i* has index `last_included_index + 1 + i`.
     entries: Vec<Entry<C>>,
-    /// The configurations (sets of voters) in `entries`, each with its entry's index, in ascending order of index.
+    /// The configurations (sets of voters) that occur in `entries`, oldest first. Each is paired with the index of its
+    /// entry.
     configurations: Vec<(Index, Voters)>,
 }
 
@@ -25,19 +27,19 @@ impl<C> Default for Log<C> {
 }
 
 impl<C: Clone> Log<C> {
-    /// Returns the index of the last entry; 0 in an empty log.
+    /// Returns the index of the last entry, or 0 if the log is empty.
     pub fn last_index(&self) -> Index {
         self.last_included_index + self.entries.len() as Index
     }
 
-    /// Returns the term of the last entry; 0 in an empty log.
+    /// Returns the term of the last entry, or 0 if the log is empty.
     pub fn last_term(&self) -> Term {
         self.entries
             .last()
             .map_or(self.last_included_term, |entry| entry.term)
     }
 
-    /// Returns the index of the last entry that the snapshot replaces; 0 without a snapshot.
+    /// Returns the index of the last entry that the snapshot replaces, or 0 if there is no snapshot.
     pub fn last_included_index(&self) -> Index {
         self.last_included_index
     }
@@ -53,8 +55,8 @@ impl<C: Clone> Log<C> {
         self.entries.get(usize::try_from(position).ok()?)
     }
 
-    /// Returns the term of the entry at an index; `None` beyond the end of the log and before the
-    /// last included index.
+    /// Returns the term of the entry at `index`. Returns `None` if `index` is beyond the end of the log, or is less
+    /// than `last_included_index`.
     pub fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.last_included_index {
             return Some(self.last_included_term);
@@ -62,15 +64,15 @@ impl<C: Clone> Log<C> {
         self.get(index).map(|entry| entry.term)
     }
 
-    /// Returns the last configuration at or before `index`, and the index of its entry. Searches only the entries after
-    /// the snapshot, and returns `None` if none of them matches.
+    /// Returns the last configuration at or before `index`, together with the index of its entry. Returns `None` if
+    /// there is no such configuration after the snapshot.
     pub fn configuration_at(&self, index: Index) -> Option<&(Index, Voters)> {
         let mut latest_first = self.configurations.iter().rev();
         latest_first.find(|(entry_index, _)| *entry_index <= index)
     }
 
-    /// Returns as many entries from `index` on as fit in `max_bytes` bytes. The first entry is always included, even if
-    /// it is too large.
+    /// Returns consecutive entries, starting at `index`, up to a total size of `max_bytes`. The first entry is always
+    /// included, even if it is too large.
     pub fn entries_from(&self, index: Index, max_bytes: usize) -> Vec<Entry<C>>
     where
         C: Command,
@@ -99,7 +101,7 @@ impl<C: Clone> Log<C> {
     ///
     /// # Panics
     ///
-    /// Panics if the entry would leave a gap or replace an entry that a snapshot includes.
+    /// Panics if the entry would leave a gap or if the snapshot already covers its index.
     pub fn store(&mut self, entry: Entry<C>) {
         let position = entry.index.checked_sub(self.last_included_index + 1);
         let position =
@@ -117,8 +119,8 @@ impl<C: Clone> Log<C> {
         self.entries.push(entry);
     }
 
-    /// Removes the entries that are covered by a snapshot. Later entries stay only if the log and the snapshot agree on
-    /// the last included entry (Figure 13, rules 6 and 7).
+    /// Removes the entries that a new snapshot covers. Keeps the later entries if the log has an entry with the given
+    /// index and term. Otherwise discards the whole log (Figure 13, rules 6 and 7).
     pub fn compact(&mut self, last_included_index: Index, last_included_term: Term) {
         if last_included_index <= self.last_included_index {
             return;
@@ -136,18 +138,18 @@ impl<C: Clone> Log<C> {
         self.last_included_term = last_included_term;
     }
 
-    /// Checks that the log contains an entry of this index and term.
+    /// Performs Raft's consistency check: the log must contain an entry with this index and term.
     ///
     /// # Errors
     ///
-    /// Returns a conflict if the log has no such entry. The conflict contains the first index of the
-    /// conflicting term, so that the leader backs up by one term per rejection instead of one entry (end of
-    /// §5.3).
+    /// Returns `Appended::Conflict` if the log has no such entry. If the entry at that index has a different term, the
+    /// error contains the first index of that term. The leader can then back up by a whole term per rejection, instead
+    /// of by one entry (end of §5.3).
     pub fn check(&self, prev_log_index: Index, prev_log_term: Term) -> Result<(), Appended> {
         let (term, index) = match self.term_at(prev_log_index) {
             Some(term) if term == prev_log_term => return Ok(()),
             // The entry is inside the snapshot, so it matches: a snapshot includes only committed entries, and every
-            // leader has those.
+            // leader has all committed entries.
             None if prev_log_index < self.last_included_index => return Ok(()),
             None => (None, self.last_index() + 1),
             Some(term) => (Some(term), self.first_index_of_term(term)),
@@ -159,7 +161,7 @@ impl<C: Clone> Log<C> {
         })
     }
 
-    /// Returns the last index of a term, if the log has an entry of that term.
+    /// Returns the index of the last entry in `term`, or `None` if the log has no entry in that term.
     pub fn last_index_of_term(&self, term: Term) -> Option<Index> {
         let end = self.entries.partition_point(|entry| entry.term <= term);
         let last = self.last_included_index + end as Index;
@@ -172,8 +174,8 @@ impl<C: Clone> Log<C> {
         self.last_index_of_term(term)
     }
 
-    /// Returns the first index of a term, or the first index after the snapshot if the term began
-    /// earlier.
+    /// Returns the index of the first entry in `term`. If the snapshot has replaced that entry, returns the first index
+    /// after the snapshot.
     fn first_index_of_term(&self, term: Term) -> Index {
         let earlier_count = self.entries.partition_point(|entry| entry.term < term);
         self.last_included_index + 1 + earlier_count as Index

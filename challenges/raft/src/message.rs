@@ -15,11 +15,12 @@ pub type Term = u64;
 /// Position in the log. The first entry has index 1; 0 is the position before it.
 pub type Index = u64;
 
-/// The ID of a read that is waiting for its *read index*, the index up to which the log must be applied before the read
-/// is served. The ID is unique among the reads of the requesting server.
+/// The ID of a read that is waiting for its *read index*. A server must apply the log up to that index before it serves
+/// the read. IDs are unique only within one server.
 pub type ReadId = u64;
 
-/// A cluster configuration: the voting servers, in any order. A majority of them elects leaders and commits entries.
+/// A cluster configuration: the voting servers, in any order. It takes a majority of them to elect a leader or commit
+/// an entry.
 pub type Voters = Rc<[NodeId]>;
 
 /// A message from one server to another.
@@ -31,7 +32,7 @@ pub struct Packet<C> {
     pub rpc: Rpc<C>,
 }
 
-/// A log entry: a command, a configuration or neither, and the term in which the leader appended the entry.
+/// A log entry. It holds a command or a new configuration, or it is a no-op.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry<C> {
     /// Position in the log.
@@ -40,7 +41,8 @@ pub struct Entry<C> {
     pub term: Term,
     /// The command for the state machine. It is `None` in a new leader's no-op entry and in a configuration entry.
     pub command: Option<C>,
-    /// The configuration from this entry on; `None` if the entry does not change it.
+    /// The new configuration, which applies from this entry onward. It is `None` if the entry does not change the
+    /// configuration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voters: Option<Voters>,
 }
@@ -60,7 +62,7 @@ pub enum Rpc<C> {
     PreVoteReply {
         /// True means that the candidate may hold its election.
         granted: bool,
-        /// The sender's configuration. Present only if that configuration does not include the candidate.
+        /// The responder's configuration. It is sent only if the candidate is not a voter in that configuration.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         voters: Option<Voters>,
     },
@@ -82,20 +84,21 @@ pub enum Rpc<C> {
         prev_log_index: Index,
         /// Term of that entry.
         prev_log_term: Term,
-        /// Log entries to store; none for a heartbeat.
+        /// The log entries to store. The list is empty in a heartbeat.
         entries: Vec<Entry<C>>,
         /// The leader's `commit_index`.
         leader_commit: Index,
-        /// The leader's round number, which the reply echoes. The leader begins a new round when it must confirm its
-        /// leadership for reads. The reply proves that the follower still recognized this leader after the round began
-        /// (§8).
+        /// The leader's round number, which the reply echoes. Before it serves a read, the leader begins a new round to
+        /// confirm that it is still the leader. The reply proves that the follower still recognized this leader after
+        /// the round began (§8).
         round: u64,
     },
     /// The reply to [`AppendEntries`](Self::AppendEntries).
     AppendEntriesReply {
-        /// Whether the follower's log contained the preceding entry.
+        /// Whether the follower's log matched the leader's log or had a conflict.
         outcome: Appended,
-        /// The request's round. If the request had a stale term, this is 0, which confirms no read.
+        /// The round number from the request. If the request had a stale term, the round is 0, so that the reply does
+        /// not count as a confirmation of leadership.
         round: u64,
     },
     /// Invoked by the leader to send chunks of a snapshot to a follower that is too far behind
@@ -121,7 +124,8 @@ pub enum Rpc<C> {
         last_included_index: Index,
         /// Number of bytes of the snapshot that the follower has.
         received: usize,
-        /// True if the follower's state includes the snapshot, so that no more chunks are needed.
+        /// True if the follower has installed the snapshot or is already past it. The follower then needs no more
+        /// chunks.
         installed: bool,
     },
     /// Forwards client commands from a follower to the leader.
@@ -129,9 +133,10 @@ pub enum Rpc<C> {
         /// The commands.
         commands: Vec<C>,
     },
-    /// Asks the leader how far a follower must have applied the log to serve a read.
+    /// Asks the leader for a read index. The follower must apply its log up to that index before it serves the read.
     ///
-    /// The request also proves that the follower had seen no later term when it sent the request.
+    /// The request also helps the leader confirm that it still leads. It proves that the follower had not seen a later
+    /// term when it sent the request.
     ReadIndex {
         /// Identifier of the read.
         id: ReadId,
@@ -151,19 +156,19 @@ pub enum Rpc<C> {
 pub enum Appended {
     /// The follower's log is identical to the leader's up to this index.
     Matched(Index),
-    /// The logs differ at the preceding entry.
+    /// The follower's log does not match the leader's at `prev_log_index`.
     Conflict {
         /// The request's `prev_log_index`.
         prev_log_index: Index,
-        /// The term of the follower's entry at that index, or `None` if its log is too short.
+        /// The term of the follower's entry at that index, or `None` if the follower's log is too short.
         term: Option<Term>,
-        /// The first index that the follower stores for that term; if its log is too short, the
-        /// index after its last entry.
+        /// The index of the follower's first entry in `term`. If the follower's log is too short, this is the index
+        /// after its last entry.
         index: Index,
     },
 }
 
-/// The state of the state machine after all entries up to an index were applied.
+/// A copy of the state machine, taken after it applied all entries up to `last_included_index`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
     /// Index of the last entry that the snapshot replaces.

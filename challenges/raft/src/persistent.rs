@@ -1,8 +1,8 @@
-//! The state that survives a crash: term, vote, log and snapshot (Figure 2, "persistent state on all
+//! The state that survives a crash: term, vote, log and snapshot (Figure 2 of the Raft paper, "persistent state on all
 //! servers").
 //!
-//! The state changes only through [`Record`]s, and the disk stores the same records. A server that
-//! restarts replays them and so returns to the state it had made durable.
+//! Every change to this state is a [`Record`], and the disk stores these records. After a restart, a server replays the
+//! records to recover its state.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,9 +20,9 @@ pub enum Record<C> {
         /// The candidate that the server voted for in that term, if any.
         voted_for: Option<String>,
     },
-    /// Stores the entry at its index, and removes all later entries.
+    /// The log stores the entry at the entry's index, and drops all later entries.
     Entry(Entry<C>),
-    /// The snapshot replaces all entries up to its last included index.
+    /// The snapshot replaces all entries up to and including its `last_included_index`.
     Snapshot(Snapshot),
 }
 
@@ -51,7 +51,7 @@ impl<C> Default for Persistent<C> {
 }
 
 impl<C: Clone> Persistent<C> {
-    /// Applies a record. Entries that the snapshot already covers are ignored.
+    /// Applies a record to the state. Ignores a log entry that the snapshot already covers.
     pub fn replay(&mut self, record: Record<C>) {
         match record {
             Record::Term {
@@ -71,9 +71,11 @@ impl<C: Clone> Persistent<C> {
         }
     }
 
-    /// Returns the last configuration (set of voters) at or before `index`, with the index of the entry or snapshot
-    /// that contains it. Returns `None` if the cluster's initial configuration still applies at `index`. `index` must
-    /// not precede the end of the snapshot.
+    /// Returns the configuration (set of voters) that is in effect at `index`. Also returns the index of the entry or
+    /// snapshot that contains this configuration. Returns `None` if the cluster's initial configuration is still in
+    /// effect.
+    ///
+    /// If there is a snapshot, `index` must be at least its `last_included_index`.
     pub fn configuration_at(&self, index: Index) -> Option<(Index, Voters)> {
         let log_configuration = self.log.configuration_at(index).cloned();
         log_configuration.or_else(|| {
@@ -82,7 +84,7 @@ impl<C: Clone> Persistent<C> {
         })
     }
 
-    /// Returns a minimal list of records whose replay reproduces this state.
+    /// Returns a minimal list of records from which this state can be rebuilt.
     pub fn records(&self) -> Vec<Record<C>> {
         let term = Record::Term {
             current_term: self.current_term,

@@ -1,13 +1,16 @@
-//! Client sessions: every command is executed at most once (§8; dissertation, §6.3).
+//! Client sessions, which ensure that every command is executed at most once (Raft paper, §8; Ongaro's dissertation,
+//! §6.3).
 //!
 //! A node forwards its clients' commands to the leader, and forwards them again when the leader changes or does not
-//! respond. A command may therefore enter the log twice. Each command carries a globally unique ID, its *stamp*. The
-//! replicated state records the stamps and outputs of executed commands. A node can therefore answer its client even if
-//! the node skipped the command's entry by installing a snapshot.
+//! respond. A command may therefore enter the log twice. The node gives each command a globally unique ID, called a
+//! *stamp*, which reveals such duplicates.
 //!
-//! The session state is bounded. Each stamp includes the sequence number of the oldest command that its node is still
-//! waiting for, and the outputs of older commands are removed. The node has *abandoned* any older command that has not
-//! been executed yet. An older command that is committed later is therefore skipped, whether or not it is a duplicate.
+//! The replicated state records the stamps and outputs of executed commands. A node that installs a snapshot skips some
+//! log entries, but finds their outputs in the snapshot, and so can still answer its clients.
+//!
+//! The session state is bounded. Each stamp includes `oldest`, the lowest sequence number for which the node still
+//! awaits an output. The node has *abandoned* all commands with lower numbers, so their outputs are removed. If an
+//! abandoned command is committed later, it is skipped, whether or not it is a duplicate.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -19,14 +22,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::Command;
 
-/// A command with its unique stamp: node, boot and sequence number.
+/// A command with its stamp. The fields `node`, `boot` and `sequence` together identify the command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stamped<C> {
-    /// The node whose client sent the command. A [`Replica`](crate::Replica) appends its disk ID to the node name.
+    /// The name of the node whose client sent the command. A [`Replica`](crate::Replica) appends the ID of the node's
+    /// disk to this name.
     pub node: Rc<str>,
-    /// The boot count (number of starts) of that node when it accepted the command.
+    /// The node's *boot count*: how many times the node had started when it accepted the command.
     pub boot: u64,
-    /// The command's sequence number, which restarts at 1 on each boot of the node.
+    /// The command's sequence number. The numbers start again at 1 whenever the node restarts.
     pub sequence: u64,
     /// The sequence number of the node's oldest pending command.
     pub oldest: u64,
@@ -83,9 +87,9 @@ pub struct Sessions<O>(BTreeMap<Rc<str>, Session<O>>);
 struct Session<O> {
     /// The node's highest boot count in any stamp so far.
     boot: u64,
-    /// The highest `Stamped::oldest` of that boot.
+    /// The highest `Stamped::oldest` among the stamps with that boot count.
     oldest: u64,
-    /// Outputs by sequence number, from `oldest` on.
+    /// The outputs of executed commands, by sequence number. Outputs with numbers below `oldest` are removed.
     executed: BTreeMap<u64, O>,
 }
 
@@ -125,7 +129,8 @@ impl<O> Sessions<O> {
         }
     }
 
-    /// Returns the output of an executed command, unless the output has been removed.
+    /// Returns the output of a command. Returns `None` if the command has not been executed, or if its output has been
+    /// removed.
     pub fn outcome(&self, node: &str, boot: u64, sequence: u64) -> Option<&O> {
         let session = self.0.get(node).filter(|session| session.boot == boot)?;
         session.executed.get(&sequence)

@@ -1,13 +1,18 @@
-//! The write-ahead log: records in checksummed frames on a disk.
+//! The write-ahead log, which stores records on a disk in checksummed frames.
 //!
-//! A frame consists of a length, a checksum, and everything that is written with one sync. A crash can therefore tear
-//! only the last frame. The server has not sent anything that depends on that frame, so recovery truncates the frame
-//! and logs the truncation.
+//! A *frame* holds all the data of one write, preceded by a length and a checksum. Each frame is synced before the next
+//! is written, so a crash can tear only the last frame. The server sends no message that depends on a frame until that
+//! frame is synced. Recovery can therefore safely discard a torn frame, and does so with a diagnostic message.
 //!
-//! A bad frame is corruption, not a torn write, if it is followed by an intact frame or begins within the disk's
-//! [synced length](Disk::synced_length). A log that is shorter than that length has lost frames. In these cases, votes
-//! and entries may be missing, which would endanger the whole cluster. The server therefore refuses to start and leaves
-//! the disk unchanged.
+//! Recovery treats three cases as corruption rather than as a torn write:
+//!
+//! - A damaged frame is followed by an intact frame.
+//! - A damaged frame begins within the disk's [synced length](Disk::synced_length), the part that is known to have been
+//!   synced.
+//! - The log is shorter than the synced length.
+//!
+//! In these cases, votes and entries may be missing, which would endanger the whole cluster. The server therefore
+//! refuses to start and leaves the disk unchanged.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -25,33 +30,39 @@ use crate::persistent::{Persistent, Record};
 /// First bytes of every frame.
 const MAGIC: [u8; 4] = *b"RAFT";
 
-/// Size of a frame's header: the magic bytes, followed by the length and the CRC-32 of the contents as
-/// little-endian numbers.
+/// Size of a frame's header. The header holds the magic bytes, the length of the frame's contents, and the CRC-32 of
+/// the contents. Both numbers are little-endian.
 const HEADER_BYTES: usize = 12;
 
-/// Factor by which the log grows before it is rewritten from a snapshot. A smaller factor causes more snapshots, and a
-/// larger one lengthens recovery. With 4, rewriting adds about a third to the bytes written.
+/// The log is due for compaction once it has grown by this factor since the last compaction. *Compaction* rewrites the
+/// log from a snapshot. A smaller factor causes more snapshots, and a larger factor lengthens recovery. With a factor
+/// of 4, compaction increases the total bytes written by about a third.
 const MAX_GROWTH_FACTOR: u64 = 4;
 
-/// Factor by which the log may outgrow its compaction threshold. A leader postpones compaction up to that size while a
-/// lagging follower still needs its entries. The follower can catch up as long as the leader's write rate is at most
-/// `MAX_GROWTH_FACTOR * MAX_POSTPONEMENT_FACTOR` times the rate of the snapshot transfer.
+/// A leader postpones compaction while a lagging follower still needs the leader's entries, but only until the log
+/// reaches this multiple of the compaction threshold.
+///
+/// This gives the follower time to receive a snapshot. The follower can catch up as long as
+/// `write_rate <= MAX_GROWTH_FACTOR * MAX_POSTPONEMENT_FACTOR * transfer_rate`. Here `write_rate` is how fast the
+/// leader's log grows, and `transfer_rate` is how fast the snapshot is sent.
 const MAX_POSTPONEMENT_FACTOR: u64 = 16;
 
-/// Admission states by Raft group number. An admission state records whether a server that started with an empty disk
-/// may vote yet. A node that has servers in several Raft groups stores all of them in one log.
+/// Admission states, keyed by Raft group number. A server that starts with an empty disk may not vote until it has been
+/// *admitted*, and its admission state records whether that has happened. A node can run one server in each of several
+/// Raft groups. Those servers share one log.
 type AdmissionStates = BTreeMap<u32, AdmissionState>;
 
 /// The contents of a frame: the records of one write.
 #[derive(Debug, Serialize, Deserialize)]
 struct Frame<R> {
-    /// Number of times this server has started.
+    /// The boot number: how many times this server has started.
     boot: u64,
-    /// The program's [settings](Wal::store_settings), if it stores any. Present only in the first frame after a boot or
-    /// a rewrite.
+    /// The application's [settings](Wal::store_settings), if it stores any. They are present only in the first frame
+    /// that the server writes after it starts, and in the frame that a rewrite produces.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
-    /// The [admission states](Wal::store_admission_state) that have changed, or all of them in a rewrite.
+    /// The [admission states](Wal::store_admission_state) that have changed since the previous frame. A rewrite stores
+    /// all admission states.
     #[serde(default, skip_serializing_if = "AdmissionStates::is_empty")]
     #[serde(rename = "standings")]
     admission_states: AdmissionStates,
@@ -66,12 +77,12 @@ pub struct Wal {
     admission_states: AdmissionStates,
     /// The admission states that the next write has to store.
     unwritten_admission_states: AdmissionStates,
-    /// True once a frame has been written since the server started.
+    /// Whether the current boot number is on disk. It becomes true with the first write after the server starts.
     is_boot_durable: bool,
     size_bytes: u64,
     /// The size of the log right after the last rewrite, or 0 if there has been no rewrite since the server started.
     bytes_after_rewrite: u64,
-    /// The log is not rewritten below this size.
+    /// A log smaller than this is never due for compaction.
     min_compaction_bytes: u64,
 }
 
@@ -99,7 +110,7 @@ pub struct Scanned {
 }
 
 impl Scanned {
-    /// Returns whether the log has no intact frame, as before the first start of a server.
+    /// Returns whether the log has no intact frame. This is the case when a server starts for the first time.
     pub fn is_empty(&self) -> bool {
         self.intact_bytes == 0
     }
@@ -117,8 +128,8 @@ impl Scanned {
     /// Returns an error if the disk fails.
     pub fn open(mut self, min_compaction_bytes: u64) -> Result<(Wal, Option<String>), Error> {
         let name = self.disk.name();
-        // Truncate even if nothing is torn, because that also syncs the file: a killed process may have written its
-        // last frame without syncing it, and the server is about to rely on that frame.
+        // Truncate even if nothing is torn, because truncation also syncs the file. The previous process may have been
+        // killed before it synced its last frame, and the server is about to rely on that frame.
         self.disk
             .truncate(self.intact_bytes)
             .map_err(|e| Error::crash(format!("{name}: {e}")))?;
@@ -164,9 +175,9 @@ impl Wal {
         })
     }
 
-    /// Reads a disk like [`recover`](Self::recover) and passes its records to `replay`, in the order in which they were
-    /// written. The records may be of any type, so several servers can share a log. Returns the log, and a diagnostic
-    /// message if a torn frame was truncated.
+    /// Like [`recover`](Self::recover), but passes the records to `replay` in the order in which they were written. The
+    /// caller chooses the record type, so it can use a type that holds the records of several servers in one log.
+    /// Returns the log, and a diagnostic message if a torn frame was truncated.
     ///
     /// # Errors
     ///
@@ -240,14 +251,15 @@ impl Wal {
         )))
     }
 
-    /// Returns the number of times the server has started, including the current boot. A boot number is reused only if
-    /// the earlier boot wrote nothing.
+    /// Returns the boot number: how many times the server has started, including this time. If the server stops before
+    /// it writes anything, its next start gets the same number.
     pub fn boot(&self) -> u64 {
         self.boot
     }
 
-    /// Stores the program's settings that the records depend on, such as a number of shards. A later start can then
-    /// [compare](Scanned::settings) them with its own. Call this method before the first write.
+    /// Stores application settings that affect the meaning of the records, such as the number of shards. After a
+    /// restart, the application can [read the stored settings](Scanned::settings) and compare them with its current
+    /// settings. Call this method before the first write.
     pub fn store_settings(&mut self, settings: Value) {
         self.settings = Some(settings);
     }
@@ -266,8 +278,8 @@ impl Wal {
         }
     }
 
-    /// Appends records and makes them durable. The first call after a boot writes a frame even without records, so that
-    /// the boot number is durable before any message leaves the server.
+    /// Appends records and makes them durable. The first call after the server starts writes a frame even if `records`
+    /// is empty. This makes the boot number durable before the server sends any message.
     ///
     /// # Errors
     ///
@@ -298,8 +310,7 @@ impl Wal {
         self.should_compact()
     }
 
-    /// Returns whether the log is so large that compaction may not be postponed any longer, even if a follower still
-    /// needs its entries.
+    /// Returns whether the log is so large that it must be compacted now, even if a follower still needs the entries.
     pub(crate) fn must_compact(&self) -> bool {
         self.size_bytes
             > self
@@ -359,8 +370,8 @@ fn next_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let length = u32::from_le_bytes(header[4..8].try_into().ok()?);
     let checksum = u32::from_le_bytes(header[8..12].try_into().ok()?);
     let (contents, rest) = after_header.split_at_checked(length as usize)?;
-    // Reject empty frames. A torn write may leave zeros after the magic bytes, which would otherwise pass as an
-    // empty frame with a valid checksum of 0.
+    // Reject empty frames. A torn write may leave zeros after the magic bytes. Those zeros would look like an intact
+    // empty frame, because the CRC-32 of empty contents is 0.
     let is_intact = header[..4] == MAGIC && length > 0 && crc32fast::hash(contents) == checksum;
     is_intact.then_some((contents, rest))
 }

@@ -2,7 +2,8 @@
 //! and its reply.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - Module [`steps`] contains the lesson's earlier steps, in submodules `keys` and `whole`.
+//! - Module [`steps`] contains the first attempts that the lesson (`README.md`) discusses, in submodules `keys` and
+//!   `whole`.
 //! - Module [`hardened`] contains [`RaftNode`], the default solution, which builds on the [`raft`] crate.
 
 pub mod hardened;

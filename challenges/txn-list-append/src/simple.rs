@@ -1,15 +1,15 @@
-//! Strictly serializable transactions in one file: a persistent tree in lin-kv.
+//! Strictly serializable list-append transactions in one file: a copy-on-write tree in lin-kv.
 //!
-//! The lists are divided among *leaves*. A leaf never changes, so a node can cache it. One key, the
-//! *root*, names the current leaves. A transaction reads the root and the leaves that it needs, stores
-//! its changes as new leaves, and commits by replacing the root with a compare-and-set. If another
-//! node has committed in the meantime, that fails and the transaction starts over. This is
-//! *optimistic concurrency control*. Transactions that arrive during a commit share the next one.
+//! The lists are stored in immutable *leaves*, which nodes can cache. One key, the *root*, holds
+//! the names of the current leaves. A transaction reads the root and some leaves, stores its
+//! changes as new leaves, and commits by replacing the root with a compare-and-set. If another node
+//! has committed first, the compare-and-set fails and the transaction starts over. This is
+//! *optimistic concurrency control*. Transactions that arrive during a commit are batched.
 //!
-//! This survives partitions and crashes, because nodes talk only to lin-kv and keep nothing but a
-//! cache. It does not survive an outage of lin-kv, or a network that duplicates the compare-and-set:
-//! if the duplicate's failure is reported first, the node retries a transaction that has committed,
-//! and applies it twice. All writers contend for the root, and old leaves are never deleted.
+//! Nodes talk only to lin-kv and keep only a cache, so they tolerate partitions and crashes. They
+//! do not tolerate a lin-kv outage or duplicated messages. A duplicate compare-and-set fails, and
+//! if that failure arrives first, the node retries a committed transaction and applies it twice.
+//! Other drawbacks are that all writers contend for the root, and old leaves are never deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,16 +20,16 @@ use glomers::sync::{Notify, oneshot};
 /// The number of leaves. With more leaves, each leaf is smaller, but the root is larger.
 const LEAF_COUNT: u64 = 64;
 
-/// The number of attempts to commit a batch before its clients get error 30, a conflict.
+/// How many times a node tries to commit a batch before it replies with error 30 (`txn-conflict`).
 const MAX_ATTEMPTS: u32 = 100;
 
-/// The longest pause between batches. A pause grows with the commit time, which a timeout inflates.
+/// The maximum pause after a batch. Without it, a commit that times out would cause a long pause.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
-/// The name under which each leaf is stored, by the leaf's number. An empty leaf has no name.
+/// Maps each leaf's number to its current name, which is its lin-kv key. Empty leaves are omitted.
 type Root = BTreeMap<u64, String>;
 
-/// Some of the lists, by the JSON text of their keys.
+/// Maps each key (as JSON text) to its list. A key's hash determines which leaf holds the key.
 type Leaf = BTreeMap<String, Vec<Value>>;
 
 /// Leaves by name.
@@ -49,7 +49,7 @@ pub enum Reply {
     TxnOk { txn: Transaction },
 }
 
-/// A function, a key and a value: `["r", 1, null]` or `["append", 1, 5]`.
+/// One read or append, as a function, a key and a value: `["r", 1, null]` or `["append", 1, 5]`.
 #[derive(Serialize, Deserialize)]
 pub struct MicroOp(Function, Value, Value);
 
@@ -61,7 +61,7 @@ enum Function {
     Append,
 }
 
-/// lin-kv's reply to the read of a leaf.
+/// The reply from lin-kv when a node reads a leaf.
 #[derive(Deserialize)]
 struct ReadOk {
     value: Leaf,
@@ -70,7 +70,7 @@ struct ReadOk {
 /// A node that commits its clients' transactions in batches.
 #[derive(Default)]
 pub struct Database {
-    /// The next batch, and the clients that wait for it.
+    /// The transactions of the next batch. `clients` holds a reply channel for each transaction.
     batch: RefCell<Vec<Transaction>>,
     clients: RefCell<Vec<oneshot::Sender<Result<Reply>>>>,
     has_work: Notify,
@@ -100,7 +100,7 @@ impl Node for Database {
             for (txn, client) in batch.into_iter().zip(clients) {
                 let _ = client.send(outcome.clone().map(|()| Reply::TxnOk { txn }));
             }
-            // Pause to let other nodes commit. With its warm cache, this node would win every race.
+            // Pause so that other nodes can commit. Otherwise this node's warm cache always wins.
             let turns = cx.peers().len() as f64 * cx.rng().random_range(0.0..2.0);
             let pause = start.elapsed().mul_f64(turns);
             cx.sleep(pause.min(MAX_PAUSE)).await;
@@ -108,8 +108,8 @@ impl Node for Database {
     }
 }
 
-/// Commits a batch, and fills in its reads. Only a conflict is retried, because it certainly had no
-/// effect. A timeout is not retried, because the compare-and-set may have succeeded.
+/// Commits a batch, and fills in the values that it reads. Only a conflict is retried, because it
+/// had no effect. A timeout is not retried, because the compare-and-set may have succeeded.
 async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
     for _ in 0..MAX_ATTEMPTS {
         match try_commit(batch, cache, cx).await {
@@ -121,7 +121,7 @@ async fn commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> R
 }
 
 /// Executes a batch on the current root. The batch takes effect at the compare-and-set. A read-only
-/// batch needs none, and takes effect when the root is read.
+/// batch skips the compare-and-set, and takes effect when the root is read.
 async fn try_commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) -> Result<()> {
     let store = cx.lin_kv();
     let root: Root = store.read("root").await?.unwrap_or_default();
@@ -132,7 +132,7 @@ async fn try_commit(batch: &mut [Transaction], cache: &mut Cache, cx: &Context) 
     if changed.is_empty() {
         return Ok(());
     }
-    // No other node can see the new leaves before the root names them.
+    // No other node can see the new leaves until the root refers to them.
     let mut new_root = root.clone();
     let mut writes = Vec::new();
     for (number, leaf) in changed {
@@ -170,7 +170,7 @@ async fn fetch_leaves(
     Ok(())
 }
 
-/// Executes the transactions in order. Returns the new version of each changed leaf, by number.
+/// Executes the transactions in order. Returns the changed leaves, keyed by leaf number.
 fn execute(batch: &mut [Transaction], root: &Root, cache: &Cache) -> BTreeMap<u64, Leaf> {
     let mut changed = BTreeMap::new();
     let empty = Leaf::new();

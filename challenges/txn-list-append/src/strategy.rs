@@ -1,4 +1,5 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of the `--strategy` option. Each value selects one of the solutions from this challenge's lesson
+//! (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -10,14 +11,14 @@ use crate::steps::keys::Keys;
 use crate::steps::node::StepNode;
 use crate::steps::whole::Whole;
 
-/// How lists are stored and transactions commit: the steps of the lesson, in order.
+/// A way to store lists and commit transactions. The variants are in the order in which the lesson presents them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Store each list under its own key in lin-kv. Wrong: clients see partial transactions.
     Keys,
     /// Store all lists under one key in lin-kv, and update it with compare-and-set.
     Whole,
-    /// The one-file solution: store an immutable tree in lin-kv, and swap its root with compare-and-set.
+    /// A single-file solution: store an immutable tree in lin-kv, and swap its root with compare-and-set.
     #[value(alias = "root")]
     Simple,
     /// Replicate a log of transactions with Raft.
@@ -29,7 +30,8 @@ impl Strategy {
     #[allow(non_upper_case_globals, reason = "it is used like an enum variant")]
     pub const Root: Self = Self::Simple;
 
-    /// Creates a node that uses this strategy. Only the `Raft` strategy opens the disk.
+    /// Creates a node that uses this strategy. `disk` opens the node's disk, and is called only for the `Raft`
+    /// strategy.
     pub fn node<D: Disk>(
         self,
         cx: &Context,

@@ -1,4 +1,5 @@
-//! Prints the metrics that DESIGN.md quotes: messages between nodes, and anomalies that clients see.
+//! Prints the table of metrics that `DESIGN.md` quotes. For each scenario, the table shows how many messages the nodes
+//! exchange and which anomalies the clients see.
 #![allow(clippy::print_stdout, reason = "an example prints its results")]
 
 use eddy_bench::check::txn::rw_register;
@@ -14,7 +15,7 @@ use txn_rw_register::Registers;
 /// The parameters of a run.
 struct Scenario {
     nodes: usize,
-    /// The time between two replication rounds.
+    /// The interval at which nodes replicate their writes.
     round_ms: u64,
     latency_ms: u64,
     has_partition: bool,
@@ -58,6 +59,8 @@ fn main() {
     }
 }
 
+/// Prints one row of the table. The verdict is for monotonic atomic view, the consistency model that the run tests. The
+/// last column lists the anomalies that violate serializability, a stricter model.
 fn print_row(scenario: &Scenario, run: &Run) {
     let serializable_analysis = rw_register::check(run.history(), &["serializable".to_owned()]);
     let anomalies: Vec<String> = serializable_analysis

@@ -1,13 +1,16 @@
-//! Public items that are kept only for compatibility with other crates. Neither the lesson nor the binary uses them.
+//! Public items that exist only so that dependent crates keep compiling. Neither the lesson nor the binary uses these
+//! items.
 //!
-//! Callers may match on [`Strategy`] exhaustively, so new strategies must be added to [`Variant`] instead.
+//! Callers may match on [`Strategy`] exhaustively, so a new variant would break them. Add new strategies to [`Variant`]
+//! instead.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
 
 use crate::Variant;
 
-/// The steps of the lesson and the hardened solution. [`Variant`] has these and the one-file solution.
+/// A replication strategy: either a step of the lesson or the hardened solution. [`Variant`] offers the same choices,
+/// plus the simple one-file solution. [`Variant`] has these and the one-file solution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
     /// Do not replicate. Wrong with several nodes: no node sees the others' writes.
@@ -16,7 +19,7 @@ pub enum Strategy {
     Writes,
     /// Replicate a transaction's writes together. Wrong: replicas diverge.
     WriteSets,
-    /// Give each transaction a logical timestamp, and let the highest one win.
+    /// Give each transaction a logical timestamp. The highest timestamp wins.
     Counters,
     /// Take timestamps from the wall clock, so that the last write wins.
     Clocks,

@@ -1,10 +1,10 @@
 //! Challenges 6a to 6c: totally available transactions over registers.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - Module [`steps`] contains the other steps of the lesson: `local`, `writes`, `write_sets`, `counters` and
-//!   `clocks`.
+//! - Module [`steps`] contains the implementations that the lesson develops one after another: `local`, `writes`,
+//!   `write_sets`, `counters` and `clocks`.
 //! - Module [`hardened`] contains [`Registers`], the default solution, which builds on the [`dissemination`] crate.
-//!   The steps reuse the store and the timestamps from that module.
+//!   The steps reuse the store and the timestamps from `hardened`.
 
 pub mod hardened;
 pub mod steps;

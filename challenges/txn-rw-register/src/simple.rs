@@ -1,24 +1,23 @@
 //! Totally available transactions in one file: execute locally, and let the last write win.
 //!
-//! Every node has all registers. It executes a transaction in one step and replies at once, so a
-//! partition never delays a client. All writes of a transaction get the same [`Timestamp`], and a
-//! register keeps the value with the greatest one. Replicas therefore converge, in whatever order
-//! the writes reach them.
+//! Every node stores all registers. A node executes a transaction in one step and replies at once, so a partition never
+//! delays a client. All writes of a transaction get the same [`Timestamp`], and each register keeps the write with the
+//! greatest timestamp. Replicas therefore converge, regardless of the order in which the writes reach them.
 //!
-//! Once per round, a node sends its peers a batch with its latest write to each register. They apply
-//! the whole batch in one step. Nobody sees half of a transaction, or a value that its transaction
-//! went on to overwrite. That is *read atomic* isolation, which implies read committed.
+//! Once per round (100 ms), a node sends its peers a batch of its new writes. A peer applies the whole batch in one
+//! step, so no client sees half of a transaction. If a transaction writes a register twice, other transactions never
+//! see the first value. These guarantees are called *read atomic* isolation, which implies read committed.
 //!
-//! This survives partitions and lost, duplicated or reordered messages. It does not survive a crash:
-//! a restarted node is empty, and nobody sends it the earlier writes again. Like every totally
-//! available store, it allows stale reads and lost updates.
+//! This solution survives partitions and lost, duplicated or reordered messages. It does not survive a crash: a
+//! restarted node is empty, and nobody sends it the earlier writes again. Like every totally available store, it allows
+//! stale reads and lost updates.
 
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
-/// The time between batches. At 100 ms, two nodes exchange 40 messages per second under any load.
-/// A shorter round makes reads fresher, but leaves more batches to retry during a partition.
+/// The time between batches. At 100 ms, two nodes exchange at most 20 batches and 20 replies per second, however high
+/// the load is. A shorter round makes reads fresher, but leaves more batches to retry during a partition.
 const ROUND: Duration = Duration::from_millis(100);
 
 /// The name of a register.
@@ -38,7 +37,7 @@ pub enum Reply {
     ReplicateOk,
 }
 
-/// One operation of a transaction, which is an array in JSON: `["r", 1, null]` or `["w", 1, 5]`.
+/// One read or write within a transaction. In JSON it is an array, such as `["r", 1, null]` or `["w", 1, 5]`.
 #[derive(Serialize, Deserialize)]
 pub struct MicroOp(Function, Key, Option<i64>);
 
@@ -50,8 +49,8 @@ enum Function {
     Write,
 }
 
-/// The place of a transaction in the order that all nodes agree on. Timestamps compare by time
-/// first, and the node breaks ties.
+/// A transaction's position in the order that all nodes agree on. Timestamps are compared by `time` first. If the times
+/// are equal, the node ID breaks the tie.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Timestamp {
     time: u64,
@@ -70,9 +69,10 @@ pub struct Write {
 pub struct Registers {
     /// The write with the greatest timestamp for each register.
     latest: RefCell<BTreeMap<Key, Write>>,
-    /// This node's last write to each register since the last round.
+    /// The writes for the next batch. For each register that this node has written in the current round, the map holds
+    /// only the last write.
     unsent: RefCell<BTreeMap<Key, Write>>,
-    /// The greatest time that this node has used or seen, in microseconds since the Unix epoch.
+    /// The greatest time in any timestamp that this node has created or received, in microseconds since the Unix epoch.
     clock: Cell<u64>,
 }
 
@@ -80,7 +80,7 @@ impl Node for Registers {
     type Request = Request;
     type Reply = Reply;
 
-    /// Nothing in here awaits, so transactions and batches never interleave.
+    /// This method never awaits, so transactions and batches never interleave.
     async fn handle(&self, request: Request, cx: &Context) -> Result<Reply> {
         Ok(match request {
             Request::Txn { mut txn } => {
@@ -110,8 +110,8 @@ impl Registers {
         for MicroOp(function, key, value) in txn {
             match function {
                 Function::Read => *value = latest.get(key).and_then(|write| write.value),
-                // No stored timestamp is greater than ours, so the write always wins here.
                 Function::Write => {
+                    // No stored timestamp is greater than `timestamp`, so this write always wins.
                     let write = Write {
                         key: *key,
                         value: *value,
@@ -124,8 +124,8 @@ impl Registers {
         }
     }
 
-    /// Returns a timestamp greater than all that this node has seen, which is enough for isolation.
-    /// It also follows the wall clock, so that the later write wins even across a partition.
+    /// Returns a new timestamp, which is greater than any that this node has seen. Isolation requires nothing more. The
+    /// timestamp also keeps up with the wall clock, so that the most recent write wins even after a partition.
     fn next_timestamp(&self, cx: &Context) -> Timestamp {
         let wall_clock = cx.wall_clock().as_micros() as u64;
         let time = wall_clock.max(self.clock.get() + 1);
@@ -148,7 +148,7 @@ impl Registers {
         }
     }
 
-    /// Applies another node's writes, except to registers that already hold a later one.
+    /// Applies another node's writes. Skips a write if its register already holds a later write.
     fn apply(&self, writes: Vec<Write>) {
         let mut latest = self.latest.borrow_mut();
         for write in writes {

@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of `--strategy`. They are listed in the order in which the lesson (`README.md`) introduces them.
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context};
@@ -11,23 +11,23 @@ use crate::steps::write_sets::WriteSets;
 use crate::steps::writes::Writes;
 use crate::{ROUND_INTERVAL, Registers, simple};
 
-/// A value of `--strategy`: a step of the lesson, or one of the two solutions.
+/// A value of `--strategy`: one of the lesson's intermediate steps, or one of the two complete solutions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Variant {
-    /// Do not replicate. Wrong with several nodes: no node sees the others' writes.
+    /// Do not replicate. Wrong with several nodes: each node sees only its own writes.
     Local,
     /// Replicate each write separately. Wrong: nodes see partial transactions.
     Writes,
     /// Replicate a transaction's writes together. Wrong: replicas diverge.
     WriteSets,
-    /// Give each transaction a logical timestamp, and let the highest one win.
+    /// Give each transaction a logical timestamp, and let the highest timestamp win.
     Counters,
     /// Take timestamps from the wall clock, so that the last write wins.
     Clocks,
     /// The one-file solution: the last write wins, and writes are replicated in batches.
     Simple,
-    /// The hardened solution: replicate in rounds, and restore a node after a restart.
+    /// The hardened solution: replicate periodically, and restore a restarted node's data.
     Rounds,
 }
 

@@ -1,12 +1,12 @@
-//! Public items kept for backward compatibility. Neither the lesson nor the binary uses them.
+//! Public items that exist only for backward compatibility. Nothing else in this crate needs them.
 
-/// Adapts the one-file solution (`simple.rs`) to the `Step` trait.
+/// Exposes the solution in `simple.rs` under its former name, and implements the `Step` trait for it.
 pub mod node_count {
     use glomers::Context;
 
     use crate::steps::node::Step;
 
-    /// Issues n0-1, n0-2, n0-3 and so on.
+    /// Builds each ID from the node's name and a counter. For example, node `n0` issues `n0-1`, `n0-2` and so on.
     pub type NodeCount = crate::simple::Generator;
 
     impl Step for NodeCount {

@@ -1,7 +1,7 @@
-//! Challenge 2: IDs that are unique without coordination.
+//! Gossip Glomers challenge 2: generate unique IDs without coordination between nodes.
 //!
 //! - `simple.rs` is a complete solution in one file. Read it first.
-//! - [`steps`] has the other steps of the lesson: `count`, `clock` and `timestamp`.
+//! - [`steps`] has the early attempts from the lesson in `README.md`: `count`, `clock` and `timestamp`.
 //! - [`hardened`] has [`UniqueIds`], the default solution.
 
 pub mod hardened;

@@ -1,4 +1,5 @@
-//! The `unique-ids` binary: runs the solution or an earlier step of the lesson.
+//! The `unique-ids` binary. The lesson in this challenge's README builds the solution in steps. The binary runs the
+//! final solution, or the earlier step that `--strategy` selects.
 
 use clap::Parser;
 use unique_ids::Strategy;

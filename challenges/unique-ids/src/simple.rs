@@ -1,8 +1,8 @@
-//! Unique IDs in one file: the node's name and a counter.
+//! A one-file solution for unique IDs. Each ID consists of the node's name and a counter.
 //!
-//! Names differ between nodes, and the counter never repeats within a node, so no coordination is
-//! needed. This survives any network fault. It does not survive a restart, after which the node
-//! counts from 1 again.
+//! Each node has a different name, and its counter never repeats, so no coordination is needed. The
+//! IDs stay unique under any network fault. They can repeat after a restart, however, because the
+//! restarted node counts from 1 again.
 
 use glomers::prelude::*;
 
@@ -24,7 +24,7 @@ pub struct Generator {
 }
 
 impl Generator {
-    /// Returns n0-1, n0-2, n0-3 and so on.
+    /// Returns a new ID. For example, node n0 returns n0-1, n0-2, n0-3 and so on.
     pub fn next_id(&self, cx: &Context) -> String {
         self.count.set(self.count.get() + 1);
         format!("{}-{}", cx.id(), self.count.get())

@@ -1,4 +1,4 @@
-//! The values of `--strategy`, in the order of the lesson.
+//! The values of `--strategy`. Each value selects a *step*, one of the implementations in the lesson (`README.md`).
 
 use clap::ValueEnum;
 use glomers::{AnyNode, Context, Result};
@@ -10,24 +10,25 @@ use crate::steps::count::Count;
 use crate::steps::node::StepNode;
 use crate::steps::timestamp::Timestamp;
 
-/// How IDs are built: the steps of the lesson, in order.
+/// How IDs are built. The variants appear in the same order as in the lesson.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Strategy {
-    /// A counter. Wrong: all nodes generate the same ids.
+    /// A counter. Wrong: all nodes generate the same IDs.
     Count,
-    /// The one-file solution: the node id and a counter. A restarted node repeats its ids.
+    /// The node's name and a counter (the one-file solution). A node repeats its IDs after a restart.
     #[value(alias = "node-count")]
     Simple,
-    /// The node id and the time. Wrong: requests in the same millisecond get the same id.
+    /// The node's name and the time. Wrong: requests in the same millisecond get the same ID.
     Clock,
-    /// The node id and a monotonic timestamp. Wrong: the clock can go back across a restart.
+    /// The node's name and an increasing timestamp. Wrong: timestamps can repeat if the clock jumps back and the node
+    /// restarts.
     Timestamp,
-    /// The node id, a monotonic timestamp, and a random number chosen at each start.
+    /// The node's name, an increasing timestamp, and a random number that the node picks each time it starts.
     Incarnation,
 }
 
 impl Strategy {
-    /// An alias for [`Simple`](Self::Simple).
+    /// The former name of [`Simple`](Self::Simple), kept for backward compatibility.
     #[allow(non_upper_case_globals, reason = "the alias is named like a variant")]
     pub const NodeCount: Self = Self::Simple;
 

@@ -1,4 +1,4 @@
-//! Measures the broadcast strategies in simulation, and plots their trade-off between messages and latency.
+//! Measures the broadcast strategies in simulation, and plots the trade-off between message count and latency.
 //!
 //! `make frontier` prints the metrics that DESIGN.md quotes, and writes `frontier.svg` next to DESIGN.md.
 
@@ -19,7 +19,8 @@ use glomers::{Context, IntoNode};
 /// The number of seeds per measurement. The tables show the worst value over all seeds.
 const SEED_COUNT: u64 = 5;
 
-/// Third-party solutions to challenges 3d and 3e, with their reported messages per operation and maximum latency in ms.
+/// Third-party solutions to Fly.io's challenges 3d and 3e. Each entry has a name, the messages per operation, and the
+/// maximum latency in ms. The numbers are those that the authors report.
 const PUBLISHED_SOLUTIONS: [(&str, f64, f64); 4] = [
     ("star, a message per value", 12.0, 390.0),
     ("origin to all, repeated by a backup", 14.7, 102.0),
@@ -27,7 +28,8 @@ const PUBLISHED_SOLUTIONS: [(&str, f64, f64); 4] = [
     ("star, 100 and 500 ms (DnMllr)", 1.99, 678.0),
 ];
 
-/// The limits of challenges 3d and 3e: messages per operation and maximum latency in ms.
+/// The limits that the challenges set. Each entry has the challenge's name, the messages per operation, and the maximum
+/// latency in ms.
 const LIMITS: [(&str, f64, f64); 2] = [("3d", 30.0, 600.0), ("3e", 20.0, 2000.0)];
 
 fn main() -> io::Result<()> {
@@ -127,7 +129,7 @@ fn chart(points: Vec<Point>) -> Frontier {
     }
 }
 
-/// The results of several runs. The message cost and the latencies are the worst values over all runs.
+/// The combined results of several runs. The messages per operation and the latencies are the worst values of any run.
 #[derive(Default)]
 struct Metrics {
     msgs_per_op: f64,
@@ -139,6 +141,7 @@ struct Metrics {
 
 impl Metrics {
     fn record(&mut self, run: &Run) {
+        // A value's stable latency is the time from its broadcast until every read returns it.
         let latency_ms = |quantile| run.stable_latency(quantile).as_secs_f64() * 1e3;
         self.msgs_per_op = self.msgs_per_op.max(run.messages_per_op());
         self.median_ms = self.median_ms.max(latency_ms(0.5));

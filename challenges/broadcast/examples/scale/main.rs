@@ -1,9 +1,13 @@
-//! Measures broadcast in clusters of growing size, under the load of challenge 3d.
+//! Measures how broadcast scales with the cluster size. The load is that of Fly.io's challenge 3d.
 //!
-//! `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000` prints three rows per size:
-//! without faults, with a partition, and with dead hubs. Above 64 nodes, the cluster is divided into groups, each with
-//! one hub that relays its values. The first hub is the *root*, which also acts as the hub of the other hubs. `--plain`
-//! injects no faults and records no messages, so that it measures the CPU time and memory of the simulation itself.
+//! Usage: `cargo run --release -p broadcast --example scale -- [--plain] 25 100 400 1000 4000`
+//!
+//! A cluster of more than 64 nodes is divided into groups. One node in each group, the *hub*, relays the group's
+//! values. The hub of the first group is the *root*, which also relays values between the hubs.
+//!
+//! By default, the program prints three rows per cluster size: without faults, with a partition, and with dead hubs.
+//! With `--plain`, the program instead measures the CPU time and memory of the simulation itself. That mode injects no
+//! faults and records no messages.
 
 #[allow(dead_code, reason = "this example uses only part of the module")]
 #[path = "../../tests/broadcast/delivery.rs"]
@@ -27,14 +31,15 @@ use tokio::time::sleep;
 
 use delivery::DeliveryTimes;
 
-/// The times at which faults begin and end.
+/// The time at which a fault begins.
 const FAULT_AT: Duration = secs(5);
+/// The time at which a fault ends.
 const HEAL_AT: Duration = secs(12);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum FaultScenario {
     None,
-    /// Nodes with even and odd numbers cannot reach each other, so every group is cut in two.
+    /// The even-numbered nodes cannot reach the odd-numbered nodes, so every group is cut in two.
     Partition,
     /// The first two hubs are down: the root, and the hub of the second group.
     DeadHubs,
@@ -120,7 +125,7 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
                 FaultScenario::Partition => times.catch_up_time(HEAL_AT).as_millis().to_string(),
                 FaultScenario::None | FaultScenario::DeadHubs => "–".to_owned(),
             };
-            // The hubs need some time to agree on when to send their batches, both after startup and after faults.
+            // The hubs need some time to synchronize their send schedules, both after startup and after a fault.
             let steady_state_at = match faults {
                 FaultScenario::None => secs(5),
                 FaultScenario::Partition | FaultScenario::DeadHubs => HEAL_AT + secs(4),
@@ -145,13 +150,14 @@ fn print_fault_table(sizes: &[usize]) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Returns the root and the hub of the second group. With a single group, returns the root and the next node.
+/// Returns the indices of the root and of the second group's hub. If there is only one group, returns nodes 0 and 1.
 fn first_hubs(node_count: usize) -> [usize; 2] {
     [
         0,
         if node_count <= 64 {
             1
         } else {
+            // The second group starts after the first group's ⌈√N⌉ nodes.
             node_count.isqrt() + usize::from(node_count.isqrt().pow(2) < node_count)
         },
     ]
@@ -207,7 +213,7 @@ impl ResourceUsage {
     fn now() -> Self {
         let read = |file: &str| std::fs::read_to_string(file).unwrap_or_default();
         let stat = read("/proc/self/stat");
-        // The 12th and 13th fields after the parenthesized process name are the user and system times.
+        // The 12th and 13th fields after the parenthesized process name are the CPU times in user and kernel mode.
         let fields = stat.rsplit(')').next().unwrap_or_default();
         let times = fields.split_whitespace().skip(11).take(2);
         let ticks: u64 = times.filter_map(|field| field.parse::<u64>().ok()).sum();
@@ -226,7 +232,7 @@ impl ResourceUsage {
 struct Traffic {
     /// The total size of all message bodies.
     bytes: usize,
-    /// The highest number of messages that any single node sent and received in one second.
+    /// The highest number of messages that a single node handled in one second, counting both sends and receives.
     peak_messages_per_second: u64,
 }
 

@@ -1,8 +1,10 @@
-//! The hardened solution. One node, the *hub*, relays the values to all other nodes in periodic batches.
-//! Acknowledgements are piggybacked on the batches, and another node takes over if the hub fails.
+//! The hardened solution to the broadcast challenge. Unlike the simple solution, it recovers from node failures.
 //!
-//! Other challenges need the same protocol, so the protocol lives in the [`dissemination`] crate. This module
-//! stores the values and replies to clients.
+//! One node, the *hub*, relays the values to all other nodes in periodic batches. Acknowledgements are piggybacked on
+//! the batches, and another node takes over if the hub fails.
+//!
+//! This protocol lives in the [`dissemination`] crate, because other challenges need it too. This module stores the
+//! values and replies to clients.
 
 pub(crate) mod values;
 
@@ -45,7 +47,7 @@ pub struct Broadcast {
 }
 
 impl Broadcast {
-    /// Creates a node. `windows` sets how long the node may delay a value in order to batch it with others.
+    /// Creates a node. `windows` holds the batching windows, which limit how long a value may wait for its batch.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         Self {
             values: RefCell::default(),
@@ -56,7 +58,7 @@ impl Broadcast {
 
 impl Node for Broadcast {
     type Request = Request;
-    /// Gossip from another node gets no reply (`None`).
+    /// The reply is `None` for gossip from another node, which needs no reply.
     type Reply = Option<Reply>;
 
     async fn handle(&self, request: Request, cx: &Context) -> Result<Option<Reply>> {
@@ -80,6 +82,7 @@ impl Node for Broadcast {
                 None
             }
         };
+        // Report the values to the test harness, which displays them.
         self.values.borrow_mut().show(cx);
         Ok(reply)
     }

@@ -1,4 +1,4 @@
-//! The values that a node has received, cached as JSON for reads.
+//! Stores the values that a node has received, and caches their JSON form to speed up reads.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -9,8 +9,8 @@ use serde_json::value::{RawValue, to_raw_value};
 
 /// A set of values that preserves arrival order.
 ///
-/// Every read returns all values. Values arrive in batches, so reads outnumber changes. The list is therefore
-/// serialized once per change, and all replies share the cached JSON.
+/// Every read returns all values. Because values arrive in batches, many reads see the same list. The list is therefore
+/// serialized at most once per change, and the replies share the cached JSON.
 #[derive(Default)]
 pub(crate) struct Values {
     set: BTreeSet<i64>,

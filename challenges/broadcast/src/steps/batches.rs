@@ -1,7 +1,8 @@
 //! Step 5: batching. Collect values, and send many in one message.
 //!
-//! The nodes form a star: one node, the *hub*, relays the values of the others, the *leaves*. Each value waits twice:
-//! at the leaf that received it from a client, and at the hub. Half of the messages are acknowledgements.
+//! The nodes form a star: one node, the *hub*, relays values between the other nodes, the *leaves*. A value waits for a
+//! batch twice: first at the leaf that received it from a client, and then at the hub. Every batch is acknowledged, so
+//! half of the messages are acknowledgements.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,14 +12,14 @@ use glomers::prelude::*;
 use crate::steps::node::{Forward, Step};
 use crate::steps::star::star;
 
-/// Collects values for one time window, and then sends them over the star in one message per neighbor.
+/// Collects values during each time window, and then sends one batch to each neighbor in the star.
 pub struct Batches {
     window: Duration,
     pending: PendingBatches,
 }
 
 impl Batches {
-    /// Creates a step that sends one batch per `window`.
+    /// Creates a step that sends its batches once per `window`.
     pub fn every(window: Duration) -> Self {
         Self {
             window,

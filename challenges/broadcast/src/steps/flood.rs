@@ -1,6 +1,6 @@
 //! Step 1: flooding. Send every new value to all neighbors, once.
 //!
-//! **Wrong**: a partition drops messages, and their values never arrive.
+//! **Wrong**: if a partition drops a message, nothing resends it, so a node may never receive the value.
 
 use glomers::prelude::*;
 

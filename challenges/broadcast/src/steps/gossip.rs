@@ -1,8 +1,8 @@
 //! Step 3: gossip. Each node periodically sends all its values to a few random peers.
 //!
 //! Gossip needs no topology, acknowledgements or retries, because later messages repeat the contents of any lost
-//! message. In exchange, every node receives every value many times, messages grow with the set, and the latency has no
-//! upper bound.
+//! message. It has three costs: every node receives every value many times, messages grow as values accumulate, and the
+//! latency has no upper bound.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +11,8 @@ use glomers::prelude::*;
 use crate::hardened::values::Values;
 use crate::steps::node::{Forward, Reply, Request};
 
-/// The time between rounds. This interval and [`FANOUT`] were chosen to meet the limits of challenge 3e. A shorter
-/// interval or a larger fanout lowers latency but costs more messages.
+/// The time between two rounds of gossip. This interval and [`FANOUT`] were chosen to meet the latency and message
+/// limits of challenge 3e. A shorter interval or a larger fanout lowers latency but costs more messages.
 const ROUND_INTERVAL: Duration = Duration::from_millis(150);
 
 /// The number of peers that a node sends to in each round.
@@ -39,7 +39,7 @@ impl Node for Gossip {
             Request::Read => Reply::ReadOk {
                 messages: known_values.as_json(),
             },
-            // Gossip messages have no `msg_id`, so the runtime does not send this reply.
+            // Gossip messages have no `msg_id`, so the runtime discards the `ForwardOk` reply below.
             Request::Forward { values } => {
                 for value in values {
                     known_values.insert(value);

@@ -9,5 +9,6 @@ pub mod star;
 pub mod timed;
 pub mod tree;
 
+// The former name of the `hardened` module, kept for compatibility.
 #[doc(hidden)]
 pub use crate::hardened as rounds;

@@ -1,4 +1,4 @@
-//! The node implementation shared by most steps of the lesson. It stores the values and replies to clients.
+//! The broadcast node that most steps of the lesson share. It stores values and replies to clients.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,8 +15,8 @@ use crate::hardened::values::Values;
     reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
-    /// Returns the nodes to which this node forwards values. `suggested_neighbors` lists this node's neighbors in the
-    /// topology that Maelstrom suggests, which is a grid by default.
+    /// Returns the nodes to which this node forwards values. `suggested_neighbors` comes from Maelstrom's `topology`
+    /// message. By default, that topology is a grid.
     fn neighbours(&self, suggested_neighbors: &[NodeId], _cx: &Context) -> Vec<NodeId> {
         suggested_neighbors.to_vec()
     }

@@ -6,7 +6,7 @@ use glomers::prelude::*;
 
 use crate::steps::node::{Forward, Step};
 
-/// Sends each value in its own message, at least once.
+/// Sends each value in its own message. Unlike `cx.send`, `cx.deliver` retries until the message is acknowledged.
 pub struct Retry;
 
 impl Step for Retry {

@@ -1,5 +1,5 @@
-//! Step 4: forward values over a star topology, in which one node, the *hub*, is the only neighbor of all the others.
-//! Each node then receives each value once.
+//! Step 4: forward values over a star topology. One node is the *hub*, and every other node talks only to the hub. Each
+//! node then receives each value once.
 //!
 //! Every message still carries only one value.
 
@@ -8,7 +8,7 @@ use glomers::prelude::*;
 use crate::steps::node::Step;
 use crate::steps::retry::Retry;
 
-/// Sends each value over the star, and retries until it is acknowledged.
+/// Sends each value to this node's neighbors in the star, and retries until they acknowledge it.
 pub struct Star;
 
 impl Step for Star {

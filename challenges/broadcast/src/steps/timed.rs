@@ -1,9 +1,9 @@
-//! An optional step beyond the challenge. The nodes form a star: one node, the *hub*, relays the values of the others,
-//! the *leaves*. The hub sends its batches in periodic rounds, and each leaf schedules its own batch to reach the hub
-//! just before the next round.
+//! An optional step beyond the challenge. The nodes form a star: one node, the *hub*, relays values between the other
+//! nodes, the *leaves*. At regular intervals, the hub sends a *round* of batches, one to each leaf. A leaf times its
+//! own batch to reach the hub just before the next round.
 //!
-//! Both directions are then batched, yet a value waits only once. Half of the messages are still
-//! acknowledgements, and the hub is a single point of failure.
+//! Messages in both directions are then batched, but a value waits only once, at its leaf. Every batch is still
+//! acknowledged, which doubles the number of messages. The hub is a single point of failure.
 
 use std::cell::Cell;
 
@@ -14,18 +14,18 @@ use crate::steps::batches::PendingBatches;
 use crate::steps::node::{Forward, Step};
 use crate::steps::star::{is_hub, star};
 
-/// The time between two rounds. With two hops of 100 ms and one wait of 385 ms, a value reaches all nodes within
-/// the 600 ms limit of challenge 3d.
+/// The time between two rounds. A value waits for up to this long, and then takes two hops of 100 ms each. It thus
+/// reaches all nodes within the 600 ms limit of challenge 3d.
 const ROUND_INTERVAL: Duration = Duration::from_millis(385);
 
 /// A leaf times its batch to reach the hub this long before the next round.
 const MARGIN: Duration = Duration::from_millis(8);
 
-/// Sends the values of each round over the star in one message.
+/// Sends one batch per round to each neighbor in the star.
 pub struct Timed {
     pending: PendingBatches,
-    /// The time at which the hub sent its latest round. All nodes start together, so the initial estimate is this
-    /// node's start time.
+    /// The estimated time at which the hub sent its latest round. Initially, this is the node's own start time, because
+    /// all nodes start together.
     last_round_sent_at: Cell<Instant>,
     /// The one-way latency to the hub, which is zero on the hub itself.
     hub_latency: Cell<Duration>,
@@ -75,7 +75,7 @@ impl Step for Timed {
     }
 }
 
-/// Measures the one-way latency to the hub.
+/// Estimates the one-way latency to the hub as half of a round trip.
 async fn measure_hub_latency(cx: &Context) -> Duration {
     let empty_batch = Forward { values: Vec::new() };
     let attempt = async || {

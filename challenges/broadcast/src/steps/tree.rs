@@ -1,7 +1,7 @@
-//! A variant of step 4: a tree with four children per node.
+//! A variant of step 4 that replaces the star topology with a tree. Each node has up to four children.
 //!
-//! The tree needs as many messages as the star. No node has more than five neighbors, but a value takes
-//! more hops.
+//! A tree needs the same number of messages as a star. Its advantage is that no node has more than five neighbors. In
+//! exchange, a value takes more hops.
 
 use glomers::prelude::*;
 
@@ -11,7 +11,7 @@ use crate::steps::retry::Retry;
 /// The maximum number of children per node.
 const BRANCHING_FACTOR: usize = 4;
 
-/// Sends each value over the tree, and retries until it is acknowledged.
+/// Sends each value to this node's neighbors in the tree, and retries until they acknowledge it.
 pub struct Tree;
 
 impl Step for Tree {

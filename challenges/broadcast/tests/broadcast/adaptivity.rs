@@ -1,6 +1,8 @@
-//! Tests that the solution adapts to different cluster sizes, latencies and latency distributions.
+//! Tests that the broadcast solution adapts to different cluster sizes, latencies and latency distributions.
 //!
-//! In the solution, one node (the *hub*) relays the values of the others (the *leaves*), in one batch per *round*.
+//! One node is the *hub*, and all other nodes are *leaves*. The leaves send their values to the hub. At a fixed
+//! interval, called a *round*, the hub sends each leaf a batch of new values. `Windows` holds the batching settings,
+//! such as the length of a round.
 
 use std::time::Duration;
 
@@ -11,7 +13,8 @@ use eddy_bench::simulation::{Run, for_each_seed, for_seeds, ms, secs};
 use crate::common::{acknowledged_values, cluster, load};
 use crate::delivery::DeliveryTimes;
 
-/// Returns the maximum expected delivery time: one round, two hops, and 2 ms for rounding.
+/// Returns the maximum expected delivery time: one round, two hops (leaf to hub to leaf), and 2 ms for imprecise
+/// timestamps.
 fn max_delivery_time(hop_latency: Duration) -> Duration {
     Windows::balanced().round + hop_latency * 2 + ms(2)
 }
@@ -48,7 +51,8 @@ fn one_second_latency_costs_less_than_two_messages_per_operation() {
     });
 }
 
-/// With random latency, a leaf cannot time its batches to match the hub's rounds, so it sends values immediately.
+/// A leaf normally schedules its batch so that it reaches the hub just before the next round. Random latency makes that
+/// impossible, so the leaf sends each value immediately.
 #[test]
 fn random_latency_adds_few_messages() {
     for_seeds(3, |seed| {
@@ -68,9 +72,12 @@ fn any_cluster_size_costs_two_messages_per_link_per_round() {
         for_seeds(2, |seed| {
             let run = cluster(seed, node_count, Windows::balanced()).run(load());
             run.assert_valid();
-            // In each round, the hub sends one message to each leaf, and each leaf sends at most one to the hub. During
-            // the first second, before the hub has announced the timing of its rounds, leaves send each value to the
-            // hub in its own message. That adds at most 50 messages per 2,000 operations.
+            // In each round, the hub sends one message to each leaf, and each leaf sends at most one message to the
+            // hub. Clients perform 100 operations per second. The limit below includes a margin of 15%.
+            //
+            // The first second costs more. The hub has not yet announced when its rounds start, so the leaves send one
+            // message per value. That adds at most 50 messages to a run of 2,000 operations, or 0.025 messages per
+            // operation.
             let link_count = (node_count - 1) as f64;
             let rounds_per_op = 1.0 / Windows::balanced().round.as_secs_f64() / 100.0;
             let messages_per_op = run.messages_per_op();
@@ -79,15 +86,15 @@ fn any_cluster_size_costs_two_messages_per_link_per_round() {
                 messages_per_op <= limit,
                 "{node_count} nodes: {messages_per_op} > {limit}"
             );
-            // Above 64 nodes there are two levels of hubs. Until the hubs agree on the timing of their rounds, a value
-            // may wait for two rounds.
+            // A cluster of more than 64 nodes has two levels of hubs. Until these hubs have synchronized their rounds,
+            // a value may wait one round at each level.
             let limit = if node_count > 64 { ms(1100) } else { ms(800) };
             assert!(run.stable_latency(1.0) < limit);
         });
     }
 }
 
-/// Returns the messages between nodes, with the times at which they were sent.
+/// Returns the send time and the body of each `gossip` message.
 fn gossip_messages(run: &Run) -> Vec<(Duration, serde_json::Value)> {
     let send_events = run.journal().events().iter();
     let send_events = send_events.filter(|event| event.kind == EventKind::Send);
@@ -122,7 +129,8 @@ fn idle_cluster_is_silent() {
     });
 }
 
-/// Without faults, only a small fraction of messages are repair requests or standalone acknowledgements.
+/// Reliable delivery needs two extra kinds of message: standalone acknowledgements, and *repair requests*, which ask
+/// for missing values. Without faults, both kinds should be rare.
 #[test]
 fn reliability_overhead_is_below_five_percent() {
     for windows in [Windows::frugal(), Windows::balanced(), Windows::swift()] {
@@ -130,7 +138,7 @@ fn reliability_overhead_is_below_five_percent() {
             let run = cluster(seed, 25, windows).record_all_messages().run(load());
             run.assert_valid();
             let messages = gossip_messages(&run);
-            // A message without `news` carries no values, and one that wants an `answer` is a repair request.
+            // The field `news` holds a message's values. A repair request has `"wants": "answer"` in its header.
             let overhead_messages = messages
                 .iter()
                 .filter(|(_, body)| body["news"].is_null() || body["head"]["wants"] == "answer");

@@ -1,5 +1,6 @@
-//! Runs the solutions and the steps of the lesson against the adversary, a nemesis that watches the run and attacks the
-//! node in charge.
+//! Runs the broadcast strategies against the *adversary*, a nemesis that watches the run and attacks the node that
+//! coordinates the others. A strategy (a `Variant`) is either a complete solution or an intermediate step of the
+//! lesson.
 
 use broadcast::Variant;
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
@@ -26,6 +27,7 @@ fn assert_step_survives(step: Variant) {
     });
 }
 
+/// `crate::swarm::run` runs the `Rounds` strategy with randomly chosen batching settings.
 #[test]
 fn rounds_strategy_survives_the_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);

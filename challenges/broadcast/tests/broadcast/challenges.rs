@@ -1,8 +1,8 @@
-//! Tests challenges 3a to 3e, and the performance targets of the `frugal`, `balanced` and `swift` profiles. A *profile*
-//! is a preset of batching delays, which trade messages against latency.
+//! Tests Fly.io's challenges 3a to 3e, and the performance targets of the `frugal`, `balanced` and `swift` profiles. A
+//! *profile* is a preset of batching delays (`Windows`). Longer delays save messages but increase latency.
 //!
-//! The latency targets apply to the exact delivery time of each value, from its acknowledgement to its arrival at the
-//! last node.
+//! The latency of a value is the time from its acknowledgement until it reaches the last node. These tests compute it
+//! from the recorded messages.
 
 use std::time::Duration;
 
@@ -15,7 +15,8 @@ use eddy_bench::workload;
 use crate::common::{cluster, load};
 use crate::delivery::DeliveryTimes;
 
-/// The targets of a profile, for 25 nodes at 100 ms per hop under the load of challenge 3d.
+/// The performance targets of a profile. They assume the setup of challenge 3d: 25 nodes, 100 ms per hop, and 100
+/// ops/s. `load()` returns that challenge's client workload.
 struct Targets {
     profile: &'static str,
     windows: Windows,
@@ -63,7 +64,7 @@ impl Targets {
     }
 }
 
-/// Returns the load of challenges 3a to 3c.
+/// Returns the client workload of challenges 3a to 3c.
 fn light_load() -> Load {
     Load::of(workload::Broadcast)
         .rate(10.0)
@@ -89,6 +90,7 @@ fn five_nodes_deliver_within_a_second() {
             .run(light_load());
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
+        // The stable latency is the time until a value appears in every read. Quantile 1.0 is the maximum.
         assert!(run.stable_latency(1.0) < secs(1));
     });
 }
@@ -107,8 +109,8 @@ fn every_value_is_delivered_after_a_partition_heals() {
     });
 }
 
-/// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile. The targets also apply to the
-/// values that are broadcast right after startup.
+/// Challenge 3d with the `balanced` profile, and challenge 3e with the `frugal` profile. There is no warm-up period:
+/// values that are broadcast right after startup must meet the targets too.
 #[test]
 fn profiles_meet_their_targets_including_startup() {
     for targets in [BALANCED, FRUGAL] {
@@ -123,7 +125,7 @@ fn profiles_meet_their_targets_including_startup() {
     }
 }
 
-/// In the first second every message is up to 100 ms late, as on a machine that is still busy
+/// During the first second, every message is delayed by up to 100 ms. This imitates a machine that is still busy
 /// starting the cluster.
 #[test]
 fn profiles_meet_their_targets_after_a_slow_start() {
@@ -149,8 +151,8 @@ fn swift_profile_delivers_in_one_hop() {
             .record_all_messages()
             .run(load());
         run.assert_valid();
-        // Each broadcast costs 24 messages, and the fraction of operations that are broadcasts varies between runs. The
-        // target assumes a fraction of 0.5, so it is scaled to the actual fraction.
+        // Each broadcast costs 24 messages, one per peer, and a read costs none. The target assumes that half of the
+        // operations are broadcasts. The actual fraction varies between runs, so scale the target to match.
         let times = DeliveryTimes::from_run(&run, 25);
         let broadcasts_per_op = times.count() as f64 / run.operations() as f64;
         let cost = run.messages_per_op();
@@ -162,7 +164,8 @@ fn swift_profile_delivers_in_one_hop() {
     });
 }
 
-/// Messages are delayed during the first second. Only the values sent in that second are slowed down.
+/// During the first second, every message is delayed by up to 100 ms. Values that are broadcast later must still arrive
+/// in one hop.
 #[test]
 fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
     for_seeds(2, |seed| {
@@ -173,13 +176,13 @@ fn swift_profile_delivers_in_one_hop_after_a_slow_start() {
         run.assert_valid();
         let times = DeliveryTimes::from_run(&run, 25);
         assert!(times.max() < SWIFT.max_latency + ms(100));
-        // Skip the first 1.2 s, because a message that was delayed in the first second can hold up its receiver for the
-        // length of the delay.
+        // Skip the first 1.2 s. A message that was delayed during the first second may still be in flight until then,
+        // and later messages to the same node can queue behind it.
         SWIFT.assert_latency(&times.since(ms(1200)));
     });
 }
 
-/// No kind of partition causes lost values or many extra messages.
+/// Under every kind of partition, all values are delivered and the message count stays low.
 #[test]
 fn partitions_cost_less_than_two_messages_per_operation() {
     for windows in [Windows::frugal(), Windows::balanced()] {

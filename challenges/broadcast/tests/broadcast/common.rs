@@ -1,4 +1,4 @@
-//! The cluster, load and assertions that the broadcast tests share.
+//! Shared helpers for the broadcast tests: a cluster, a client load, and assertions.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,22 +12,22 @@ use eddy_bench::simulation::{Load, Run, Simulation, ms, secs};
 use eddy_bench::workload;
 use glomers::Context;
 
-/// Creates a cluster that runs the hardened solution, with 100 ms of latency between nodes. `windows` sets the nodes'
-/// batching delays.
+/// Creates a cluster of `Broadcast` nodes with 100 ms of latency between them. `windows` sets how long a node batches
+/// values before it sends them.
 pub fn cluster(seed: Seed, node_count: usize, windows: Windows) -> Simulation {
     Simulation::new(seed)
         .nodes(node_count, move |cx: &Context| Broadcast::new(cx, windows))
         .latency(Latency::constant(ms(100)))
 }
 
-/// Returns the load of challenges 3d and 3e.
+/// Returns the client load that Fly.io's challenges 3d and 3e specify.
 pub fn load() -> Load {
     Load::of(workload::Broadcast)
         .rate(100.0)
         .time_limit(secs(20))
 }
 
-/// An acknowledged value, with the node and time of the acknowledgement.
+/// A value whose broadcast was acknowledged. Records which node acknowledged it, and when.
 #[derive(Clone, Copy, Debug)]
 pub struct AcknowledgedValue {
     pub value: i64,
@@ -35,14 +35,14 @@ pub struct AcknowledgedValue {
     pub acked_at: Duration,
 }
 
-/// A completed read, with its values, node and invocation time.
+/// A successful read. Records the values that it returned, the node that served it, and when it was invoked.
 pub struct Read {
     pub values: BTreeSet<i64>,
     pub node: usize,
     pub invoked_at: Duration,
 }
 
-/// Returns the invocation and completion of each successful operation with this name.
+/// Returns the invocation and the completion of each successful operation named `operation_name`.
 fn ok_pairs<'a>(
     run: &'a Run,
     operation_name: &'a str,
@@ -55,8 +55,7 @@ fn ok_pairs<'a>(
     })
 }
 
-/// Returns the index of the node that an operation was sent to, in a cluster of `node_count` nodes with one client
-/// each.
+/// Returns the index of the node that an operation was sent to. Assumes that there is one client per node.
 fn node_for_operation(operation: &Operation, node_count: usize) -> usize {
     match operation.process {
         Process::Client(client) => client as usize % node_count,
@@ -93,8 +92,8 @@ pub fn reads(run: &Run, node_count: usize) -> Vec<Read> {
         .collect()
 }
 
-/// Asserts that every read invoked at or after `healed_at + max_delay` includes every value acknowledged before
-/// `healed_at`.
+/// Asserts that the nodes converge within `max_delay` after the network heals at `healed_at`. Every read that starts
+/// after this delay must include every value that was acknowledged before the network healed.
 pub fn assert_converged_after(
     run: &Run,
     node_count: usize,

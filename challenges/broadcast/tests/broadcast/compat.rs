@@ -1,4 +1,4 @@
-//! Tests the public constructors that the lesson does not use.
+//! Tests the public constructors that are kept for compatibility. The broadcast lesson does not use them.
 
 use broadcast::Strategy;
 use broadcast::batches::Batches;
@@ -9,7 +9,7 @@ use glomers::{AnyNode, Context};
 
 use crate::common::load;
 
-/// Runs a cluster of seven nodes, which is enough for Maelstrom's grid topology, the tree and the star to differ.
+/// Runs a cluster of seven nodes. At this size, the grid, tree and star topologies all differ from each other.
 fn run(make_node: impl Fn(&Context) -> AnyNode + Clone + 'static) -> Run {
     Simulation::new(1)
         .nodes(7, make_node)
@@ -33,6 +33,7 @@ fn flood_constructor_selects_the_matching_strategy() {
 
 #[test]
 fn batches_constructor_uses_the_given_window() {
+    // `Strategy::Batches` uses a window of 200 ms.
     let default_window_run = run(|_| Batches::new(ms(200)));
     default_window_run.assert_same(&run(|cx| Strategy::Batches.node(cx)));
     let long_window_run = run(|_| Batches::new(secs(2)));

@@ -1,9 +1,11 @@
-//! Measures the exact delivery time of each value in a run, from its acknowledgement to its arrival at the last node.
+//! Measures the exact *delivery time* of each value in a run. That is the time from the value's acknowledgement until
+//! the last node receives the value.
 //!
 //! The checker's stable latency (the time until a value appears in every read) is less precise, because the checker
-//! observes a value only when a read happens to return it. This module replays the recorded messages instead. Each
-//! value belongs to the log of its origin, the node that published it. A node has the value once it has received that
-//! log up to the value, without gaps.
+//! observes a value only when a read happens to return it. This module replays the recorded messages instead.
+//!
+//! A value's *origin* is the node that first published it. Each origin numbers its values in a log. Another node has a
+//! value once it has received that value and all earlier values of the same log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,13 +16,13 @@ use serde::Deserialize;
 
 /// The delivery time of every acknowledged value of a run.
 pub struct DeliveryTimes {
-    /// For each value, the time from the start of the history to its acknowledgement, and the time from then until its
-    /// delivery to the last node. Sorted by the second time.
+    /// One pair per value: when the value was acknowledged, and its delivery time. Acknowledgement times are relative
+    /// to the start of the history. The pairs are sorted by delivery time.
     times: Vec<(Duration, Duration)>,
 }
 
 impl DeliveryTimes {
-    /// Replays the messages of a run.
+    /// Computes the delivery times from the messages of a run.
     ///
     /// # Panics
     ///
@@ -29,7 +31,8 @@ impl DeliveryTimes {
         Self::excluding_nodes(run, node_count, &[])
     }
 
-    /// Replays the messages of a run, ignoring the nodes in `dead_nodes` and the values that they acknowledged.
+    /// Like [`DeliveryTimes::from_run`], but ignores the nodes in `dead_nodes` and the values that those nodes
+    /// acknowledged.
     ///
     /// # Panics
     ///
@@ -44,6 +47,7 @@ impl DeliveryTimes {
             !replay.acknowledgements.is_empty(),
             "the run recorded no value"
         );
+        // The journal's `origin` is the time at which the history began.
         let start_time = run.journal().origin();
         let delivery_time = |(value, &(node, acked_at)): (&i64, &(EndpointId, Duration))| {
             let arrivals = replay.arrivals.get(value).into_iter().flatten();
@@ -67,7 +71,7 @@ impl DeliveryTimes {
         Self { times }
     }
 
-    /// Returns the time within which this fraction of the values has reached every node.
+    /// Returns a quantile of the delivery times. For example, a `fraction` of 0.5 gives the median.
     pub fn quantile(&self, fraction: f64) -> Duration {
         let last = self.times.len() - 1;
         self.times[((fraction * self.times.len() as f64) as usize).min(last)].1
@@ -78,11 +82,14 @@ impl DeliveryTimes {
         self.times.len()
     }
 
-    /// Returns how long after `end`, the end of a fault, every node had all values that were acknowledged before then.
+    /// Returns how long the nodes took to catch up after a fault that ended at time `end`. They have caught up once
+    /// every node has all values that were acknowledged by `end`.
     pub fn catch_up_time(&self, end: Duration) -> Duration {
         let earlier_values = self.times.iter().filter(|(acked_at, _)| *acked_at <= end);
         let delays = earlier_values.map(|(acked_at, time)| (*acked_at + *time).saturating_sub(end));
-        delays.max().expect("a value was acknowledged before")
+        delays
+            .max()
+            .expect("a value was acknowledged before the fault ended")
     }
 
     /// Returns the longest delivery time.
@@ -99,22 +106,22 @@ impl DeliveryTimes {
     }
 }
 
-/// Batches of consecutive values, each with the number of values that precede it in the origin's log.
+/// Segments of one origin's log. Each pair holds the `after` and `items` fields of a `LogSegment`.
 type Batches = BTreeSet<(u64, Vec<i64>)>;
 
 /// The progress of each value, according to the messages replayed so far.
 #[derive(Default)]
 struct Replay {
-    /// Pending broadcast requests, by client and message ID.
+    /// The value in each unanswered broadcast request, keyed by client and message ID.
     requests: BTreeMap<(EndpointId, u64), i64>,
     /// For each value, the first node to acknowledge it, and the time of that acknowledgement.
     acknowledgements: BTreeMap<i64, (EndpointId, Duration)>,
     /// For each value, the time at which each node received it from another node.
     arrivals: BTreeMap<i64, BTreeMap<EndpointId, Duration>>,
-    /// The length of the log prefix that each node holds, keyed by node and origin. An origin is identified by its node
-    /// index and a number that changes on every restart.
+    /// For each pair of a node and an origin, the number of values that the node has received from the start of the
+    /// origin's log, without gaps. An origin is written as its node index and a number that changes on every restart.
     prefix_len: BTreeMap<(EndpointId, (usize, u32)), u64>,
-    /// Batches that arrived before their predecessors.
+    /// The segments that arrived before an earlier part of their log. The keys are the same as in `prefix_len`.
     out_of_order: BTreeMap<(EndpointId, (usize, u32)), Batches>,
 }
 
@@ -125,11 +132,12 @@ struct Body {
     msg_id: Option<u64>,
     in_reply_to: Option<u64>,
     message: Option<i64>,
+    /// The log segments in a `gossip` message.
     #[serde(default)]
     news: Vec<LogSegment>,
 }
 
-/// Consecutive values (`items`) of an origin's log. `after` is the number of values that precede them.
+/// Consecutive values (`items`) of an origin's log. `after` is the number of values that precede them in the log.
 #[derive(Deserialize)]
 struct LogSegment {
     origin: (usize, u32),

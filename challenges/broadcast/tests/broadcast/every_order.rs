@@ -8,14 +8,16 @@ use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::workload;
 use glomers::Context;
 
-/// After the events of each schedule, the nodes keep running for a while. A final read on every node must then return
-/// both values.
+/// Two clients each broadcast a value. When a schedule ends, the nodes keep running for a while. A final read on every
+/// node must then return both values.
 #[test]
 fn values_reach_every_node_in_every_schedule() {
+    // Each schedule may contain up to one timeout.
     let scope = Scope::new().timeouts(1);
     // Long test runs, such as `make sim`, explore a larger scope.
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
+        // `Windows` sets how long a node may delay values to batch them.
         let make_node = |cx: &Context| Broadcast::new(cx, Windows::balanced());
         let load = Load::of(workload::Broadcast)
             .client(0, ["broadcast 1"])

@@ -1,7 +1,8 @@
-//! Tests that broadcast survives faults, and how quickly it recovers. All tests but the one with a kill also require
-//! that no acknowledged value is lost.
+//! Tests that the broadcast solution survives faults and recovers quickly. No acknowledged value may be lost, except in
+//! the test that kills a node.
 //!
-//! The nodes form a star: one node (the *hub*, initially `n0`) relays the values of the others (the *leaves*).
+//! The nodes form a star: one node (the *hub*, initially `n0`) relays the values of the other nodes (the *leaves*). The
+//! hub sends these values in batches, once per *round*. The `Windows` settings determine the length of a round.
 
 use broadcast::Windows;
 use eddy_bench::nemesis::{
@@ -34,14 +35,15 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
                 let times = DeliveryTimes::from_run(&run, 25);
                 let catch_up_time = times.catch_up_time(secs(12));
                 assert!(catch_up_time < secs(2), "{kind:?}: {catch_up_time:?}");
-                // After catching up, the cluster delivers as fast as before the partition.
+                // After catching up, the cluster delivers as fast as before the partition. The bound is one round, plus
+                // two hops of 100 ms, plus a margin of 15 ms.
                 let max_latency = times.since(secs(14)).max();
                 assert!(
                     max_latency < windows.round + ms(215),
                     "{kind:?}: {max_latency:?}"
                 );
-                // A one-way partition may happen to cut just a link between two leaves. If that link carries no
-                // messages, none are dropped.
+                // A one-way partition sometimes cuts nothing but a link between two leaves. If that link is unused, the
+                // partition drops no messages.
                 let partition_took_effect = run.net().dropped > 0 || kind == PartitionKind::OneWay;
                 assert!(partition_took_effect, "the partition never cut anything");
             });
@@ -49,8 +51,8 @@ fn nodes_catch_up_within_two_seconds_after_any_partition_heals() {
     }
 }
 
-/// In a five-node ring partition, each node receives messages only from its neighbors, and some links work in only one
-/// direction.
+/// Tests a three-node cluster and a five-node cluster. With five nodes, each node receives messages only from its
+/// neighbors in the ring, and some links work in only one direction.
 #[test]
 fn small_cluster_converges_after_a_ring_partition_heals() {
     for count in [3, 5] {
@@ -66,7 +68,7 @@ fn small_cluster_converges_after_a_ring_partition_heals() {
     }
 }
 
-/// During a partition, each side chooses its own hub instead of waiting for the other side.
+/// During a partition, each side chooses its own hub instead of waiting for the partition to heal.
 #[test]
 fn each_side_of_a_partition_delivers_its_own_values() {
     const LEFT_SIDE_SIZE: usize = 12;
@@ -83,7 +85,8 @@ fn each_side_of_a_partition_delivers_its_own_values() {
             .run(load());
         run.assert_valid();
         assert!(run.net().dropped > 0, "the partition never cut anything");
-        // Allow each side five seconds to detect the partition, and two seconds to deliver a value.
+        // The partition lasts from 4 s to 16 s. Allow each side five seconds to detect the partition, and two seconds
+        // to deliver a value.
         let values = acknowledged_values(&run, 25);
         let values_during_fault = values
             .iter()
@@ -144,8 +147,8 @@ fn paused_hub_is_replaced_and_catches_up() {
     });
 }
 
-/// A killed node loses all its values, and recovers them from the other nodes. Any value that only the killed node held
-/// is lost, because nodes acknowledge values before replicating them.
+/// A killed node loses its state, and fetches the values from the other nodes after it restarts. Nodes acknowledge a
+/// value before they replicate it, so the kill may lose a few acknowledged values for good.
 #[test]
 fn restarted_node_receives_the_full_state() {
     for target in [Target::Node(0), Target::Node(7)] {
@@ -160,6 +163,7 @@ fn restarted_node_receives_the_full_state() {
                 unreachable!("the targets are nodes")
             };
             let values = acknowledged_values(&run, 25);
+            // A value must survive if another node accepted it, or if the killed node had two seconds to replicate it.
             let surviving_values = values.iter().filter(|value| {
                 value.acked_at < restarted_at
                     && (value.node != killed_node || value.acked_at + secs(2) < killed_at)

@@ -1,4 +1,4 @@
-//! Tests broadcast in simulation.
+//! Tests the broadcast solutions in simulated clusters.
 
 mod adaptivity;
 mod adversary;

@@ -9,8 +9,9 @@ use crate::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
-    // `recovery` bounds the time from the end of a fault until full service. `failover` bounds the time until a
-    // majority serves requests while a minority is down or cut off.
+    // `recovery` is the longest allowed time from the end of a fault until every node serves requests and has every
+    // value. `failover` applies while a minority of the nodes is down or cut off. It is the longest allowed time until
+    // the majority serves requests.
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),

@@ -1,4 +1,4 @@
-//! Tests the one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+//! Tests the one-file solution, `src/simple.rs`. Set `EDDY_SEEDS=200` to run these tests on more seeds.
 
 use broadcast::Variant;
 use eddy_bench::nemesis::{Fault, Partition};
@@ -20,20 +20,22 @@ fn cluster(seed: Seed, count: usize) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// This test also covers challenge 3e, which has the same load and higher latency limits.
+/// This test also covers Fly.io's challenge 3e, which has the same load as 3d but allows higher latencies.
 #[test]
 fn challenge_3d_meets_message_and_latency_targets() {
     for_seeds(1, |seed| {
         let run = cluster(seed, 25).run(load());
         run.assert_valid();
         assert!(run.messages_per_op() <= 1.4, "{}", run.messages_per_op());
+        // A value's stable latency is the time until every read returns the value. Check the median and the maximum.
         assert!(run.stable_latency(0.5) < ms(400));
         assert!(run.stable_latency(1.0) < ms(600));
     });
 }
 
-/// The bound of three seconds covers the slowest repair, which takes two retry intervals at the node that has the
-/// value, one batching interval at the node that relays it (the hub), and two hops.
+/// All values travel through one node, the hub. In the worst case, a value needs two retry intervals (1 s each) to
+/// reach the hub, and waits there for one batching interval (350 ms). With two network hops (100 ms each), that is less
+/// than three seconds.
 #[test]
 fn cluster_converges_within_three_seconds_after_a_partition() {
     for_seeds(3, |seed| {
@@ -54,13 +56,15 @@ fn idle_cluster_stops_sending_messages() {
     run.assert_valid();
     let mut events = run.journal().events().iter();
     let last_batch = events.rfind(|event| event.message.body.contains("batch"));
+    // The clients stop broadcasting after 2 s, and the final reads follow 10 s later. The last batch must be sent
+    // within the first 4 s of that idle period.
     assert!(last_batch.expect("nodes send batches").time < secs(6));
     assert!(run.virtual_time() > secs(12));
 }
 
 #[test]
 fn no_value_is_lost_under_random_non_crash_faults() {
-    // A swarm generates a random cluster, load and set of faults from each seed.
+    // A swarm test runs many seeds, and generates a random cluster, load and set of faults from each seed.
     let swarm = Swarm::of(workload::Broadcast)
         .nodes(1..=12)
         .latency_up_to(ms(200))

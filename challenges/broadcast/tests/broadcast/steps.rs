@@ -1,4 +1,5 @@
-//! Tests what each step of the lesson achieves, and how it fails.
+//! Tests what each step of the lesson achieves, and how it fails. A *step* is one broadcast strategy (a `Variant`). The
+//! names 3c, 3d and 3e refer to parts of Fly.io's broadcast challenge.
 
 use std::time::Duration;
 
@@ -75,6 +76,8 @@ fn retry_sends_twice_as_many_messages_as_flood() {
     assert_eq!(retry, 2.0 * flood);
 }
 
+/// Challenge 3e requires a median latency below 1 s and a maximum below 2 s. Challenge 3d requires a maximum below
+/// 600 ms.
 #[test]
 fn gossip_meets_the_latency_limits_of_3e_but_not_of_3d() {
     let run = run_without_faults(Variant::Gossip);
@@ -97,8 +100,8 @@ fn star_and_later_steps_save_messages_and_deliver_within_600_ms() {
     }
 }
 
-/// Pauses the hub (`n0`, which relays all values) for 8 s, and returns the maximum staleness: the longest delay between
-/// a value's acknowledgement and a read that omits the value.
+/// Pauses `n0` for 8 s, and returns the longest staleness on the other nodes. `n0` is the hub, which relays all values.
+/// If a read omits an acknowledged value, its *staleness* is the time from the acknowledgement to the read.
 fn longest_staleness(strategy: Variant) -> Duration {
     let run = cluster(Seed(1), 25, strategy)
         .nemesis(Pause::of(Target::Node(0)).between(secs(4), secs(12)))

@@ -1,23 +1,26 @@
-//! Swarm tests: many runs, each with a cluster, a network and faults generated from its seed.
+//! Swarm tests, which run many random configurations. Each run's seed determines its cluster, network and faults.
 
 use broadcast::{Broadcast, Windows};
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
 use eddy_bench::workload;
 use glomers::prelude::*;
 
-/// Returns a swarm (a generator of random test configurations) with all faults except crashes. A crash would lose any
-/// value that only the crashed node held.
+/// Returns a *swarm*, a generator of random test configurations. It injects every kind of fault except kills, because
+/// killing a node would lose any value that no other node has received yet.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Broadcast)
         .nodes(2..=12)
         .latency_up_to(ms(200))
+        // Clients send requests for 15 s, and faults can occur until the end of that time.
         .time_limit(secs(15), secs(0))
         .without(&[FaultKind::Kill])
 }
 
-/// Runs the hardened solution in the given configuration, with randomly chosen batching delays.
+/// Runs `Broadcast` nodes in the given configuration, with randomly chosen `Windows`. The windows set how long a node
+/// may delay values in order to send them in batches.
 pub fn run(config: &Configuration) -> Run {
     let mut rng = config.rng();
+    // Choose a preset (`frugal` sends the fewest messages, `swift` is the fastest), or a random gossip interval.
     let windows = match rng.random_range(0..4) {
         0 => Windows::frugal(),
         1 => Windows::balanced(),

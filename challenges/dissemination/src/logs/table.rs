@@ -1,4 +1,5 @@
-//! Chunked storage for a node's item logs, indexed by position.
+//! Stores a node's logs in a table. Each log holds the numbered items that one *origin* has published. An origin is one
+//! incarnation of a node: every restart creates a new origin.
 
 use std::collections::VecDeque;
 use std::num::NonZeroU32;
@@ -7,28 +8,29 @@ use std::ops::{Index, IndexMut};
 use crate::log::Item;
 use crate::vector::Origin;
 
-/// The items published by one origin. An origin is one incarnation of a node, which lasts from startup to crash.
+/// The items that one origin has published.
 pub(super) struct Log<T: Item> {
     pub(super) origin: Origin,
     /// The highest item number in the log.
     pub(super) upto: u64,
-    /// The version at which this log last changed. Versions number the changes to all logs in the table.
+    /// The version at which this log last changed. The version is a counter that all logs share, and it increases
+    /// whenever any log changes.
     pub(super) changed_version: u64,
-    /// The highest item number that has been sent directly to other nodes, instead of being relayed through the central
-    /// hub.
+    /// The items up to this number have been sent directly to other nodes. Other items travel through the hub, a
+    /// central node that relays them.
     pub(super) direct_upto: u64,
-    /// The items, in ascending order of number. Items are removed when later ones supersede them. That mostly happens
-    /// to the oldest items, which a deque removes cheaply.
+    /// The items, sorted by number. An item is removed when a later item supersedes it. Most removals are near the
+    /// front, where they are cheap in a deque.
     pub(super) items: VecDeque<StoredItem<T>>,
-    /// The neighbors in a doubly linked list of all logs, ordered by last change.
+    /// `prev` and `next` link all logs into a list that is sorted by `changed_version`.
     pub(super) prev: Option<Position>,
     pub(super) next: Option<Position>,
-    /// The log of another incarnation of the same node.
+    /// Links the logs of one node's incarnations into a chain. It is `None` at the end of the chain.
     pub(super) other_incarnation: Option<Position>,
 }
 
-/// The fixed position of a log in the table. It stores the index plus one, so that wrapping it in an `Option` takes no
-/// extra space.
+/// A log's permanent position in the table. The field holds the index plus one, so that `Option<Position>` is no larger
+/// than `Position`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Position(NonZeroU32);
 
@@ -43,7 +45,7 @@ impl Position {
     }
 }
 
-/// A stored item.
+/// An item with its number and version.
 pub(super) struct StoredItem<T> {
     pub(super) number: u64,
     /// The version at which the item was added.
@@ -63,15 +65,15 @@ impl<T: Item> Log<T> {
 
     pub(super) fn push(&mut self, stored: StoredItem<T>) {
         if self.items.len() == self.items.capacity() {
-            // Grow more slowly than by doubling, because most logs in a large cluster are short.
+            // Grow by half instead of doubling, because most logs in a large cluster are short.
             self.items.reserve_exact(self.items.len() / 2 + 1);
         }
         self.items.push_back(stored);
     }
 }
 
-/// The logs, stored in fixed-size chunks. With thousands of simulated nodes, one growing vector per node would leave
-/// half of the memory unused.
+/// The logs, stored in fixed-size chunks. A single `Vec` could leave half of its capacity unused, and that waste adds
+/// up when thousands of nodes are simulated.
 pub(super) struct Table<T: Item>(Vec<Vec<Log<T>>>);
 
 /// The number of logs in a chunk.

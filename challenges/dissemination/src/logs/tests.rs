@@ -1,4 +1,7 @@
-//! Tests of log storage and of the wire format of runs (log segments).
+//! Tests how logs are stored and serialized.
+//!
+//! Each *origin* (a node that publishes items) has one log, whose items are numbered from 1. A *run* is a segment of a
+//! log. It covers the item numbers from `after` (exclusive) to `upto` (inclusive).
 
 use std::cell::Cell;
 
@@ -13,7 +16,8 @@ const ORIGIN: Origin = Origin {
     incarnation: 9,
 };
 
-/// An item with keys. A log drops an item once later items have superseded (reused) all of its keys.
+/// An item that consists only of its keys. A key is *superseded* when a later item has the same key. A log drops an
+/// item once all of the item's keys are superseded.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct KeyedItem(Vec<u8>);
 
@@ -56,7 +60,7 @@ fn item_with_duplicate_key_is_dropped_when_superseded() {
     assert_eq!(store.item_count(), 1);
 }
 
-/// `Item::keys` must be called once per item. Calling it for each superseded key would take quadratic time.
+/// `Item::keys` must be called only once per item. Calling it again for each superseded key would take quadratic time.
 #[test]
 fn item_keys_are_computed_once() {
     thread_local!(static KEYS_CALLS: Cell<usize> = const { Cell::new(0) });
@@ -77,7 +81,7 @@ fn item_keys_are_computed_once() {
     assert_eq!(KEYS_CALLS.get(), 2);
 }
 
-/// Each push creates a new version of the logs, counting from 1.
+/// The version of the logs is the number of pushes so far.
 #[test]
 fn version_identifies_an_earlier_state() {
     const OTHER_ORIGIN: Origin = Origin { node: 2, ..ORIGIN };
@@ -85,6 +89,7 @@ fn version_identifies_an_earlier_state() {
     store.push(OTHER_ORIGIN, 7);
     store.push(ORIGIN, 8);
     assert_eq!(store.version(), 4);
+    // The highest item number in the log of `ORIGIN`, at versions 0 to 4.
     let upto_by_version = [0, 1, 2, 2, 3];
     for (version, upto) in upto_by_version.into_iter().enumerate() {
         assert_eq!(store.upto_at(ORIGIN, version as u64), upto);
@@ -97,12 +102,15 @@ fn version_identifies_an_earlier_state() {
     assert_eq!(store.changed_since(4).count(), 0);
 }
 
+/// The JSON form of a run has a `numbers` field only if the run skips an item number. The field has the form
+/// `[[item numbers], upto]`.
 #[test]
 fn run_round_trips_and_omits_consecutive_numbers() {
     let contiguous = logs_with([5_i64, 6, 7]).read_run(ORIGIN, 0, 2).unwrap();
     let json = serde_json::to_string(&contiguous).unwrap();
     assert_eq!(json, r#"{"origin":[1,9],"after":0,"items":[5,6]}"#);
     assert_eq!(serde_json::from_str::<Run<i64>>(&json).unwrap(), contiguous);
+    // Item 2 supersedes item 1, so this run skips number 1.
     let sparse = logs_with([KeyedItem(vec![1]), KeyedItem(vec![1])])
         .read_run(ORIGIN, 0, 9)
         .unwrap();
@@ -128,8 +136,8 @@ fn run_with_invalid_item_numbers_is_rejected() {
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7319), failure_persistence: None, ..ProptestConfig::with_cases(128) })]
 
-    /// Despite loss, duplication and reordering, the receiver gets a prefix of the log, with each item once. Each
-    /// element of `reads` selects one run that is delivered.
+    /// Even if runs are lost, duplicated or reordered, the receiver gets a prefix of the log, and gets each item only
+    /// once. Each element of `reads` describes one delivered run as (`after`, maximum number of items).
     #[test]
     fn reordered_runs_yield_a_log_prefix(reads in prop::collection::vec((0..30_u64, 1..9_usize), 0..40)) {
         let sender_logs = logs_with(0..30_i64);

@@ -1,7 +1,10 @@
-//! Tests of the protocol on a minimal simulated network, without the runtime or a workload.
+//! Tests the broadcast protocol on a minimal simulated network, without the runtime or a workload.
 //!
-//! Nodes form a star around a *hub*, initially node 0, which forwards their items in periodic batches called *rounds*.
-//! Every node starts with incarnation number 7. A test restarts a node by replacing it with incarnation 8.
+//! An *item* is a value that a node publishes. Nodes send their items to a *hub*, which is initially node 0. The hub
+//! forwards the items to all nodes in periodic batches called *rounds*.
+//!
+//! A node's incarnation number changes on every restart. In these tests, the number is 7 at first and 8 after a
+//! restart.
 
 mod levels;
 mod restarts;
@@ -22,20 +25,22 @@ use crate::vector::Origin;
 
 /// The one-way latency of a message.
 const HOP: Duration = Duration::from_millis(100);
+/// The batching settings of most tests: the hub sends a round every 400 ms.
 const WINDOWS: Windows = Windows::every(Duration::from_millis(400));
 
-/// Decides whether a message is lost, given its send time, sender and receiver.
+/// Decides whether a message is lost. The arguments are the time since the start of the test, the sender, the receiver
+/// and a random number generator.
 type LossPredicate = Box<dyn Fn(Duration, usize, usize, &mut ChaCha8Rng) -> bool>;
 
 struct Cluster<T: Item> {
     nodes: Vec<StarNode<T>>,
-    /// The items that each node received, in order.
+    /// The items that each node received from the network, in order of arrival.
     received: Vec<Vec<(Origin, T)>>,
     /// The arrival time of each item in `received`.
     received_at: Vec<Vec<Instant>>,
     /// The time at which each item was published, in order.
     published_at: Vec<Instant>,
-    /// Messages in flight with their sender and receiver, keyed by arrival time and sequence number.
+    /// The messages in flight, as a map from (arrival time, sequence number) to (sender, receiver, message).
     in_flight: BTreeMap<(Instant, u64), (usize, usize, Gossip<T>)>,
     sent_count: u64,
     /// The number of messages that each node has sent or received.
@@ -43,8 +48,9 @@ struct Cluster<T: Item> {
     start: Instant,
     now: Instant,
     is_lost: LossPredicate,
-    /// The maximum random delay and the fixed delay that are added to `HOP`.
+    /// The maximum random delay that is added to `HOP`.
     jitter: Duration,
+    /// A fixed delay that is added to `HOP`.
     extra_delay: Duration,
     rng: ChaCha8Rng,
 }
@@ -92,7 +98,8 @@ impl<T: Item> Cluster<T> {
         }
     }
 
-    /// Runs the cluster until `end`, measured from the start. Returns whether any message was sent.
+    /// Runs the cluster until time `end`, which is relative to the start of the test. Returns whether any message was
+    /// sent.
     fn run_until(&mut self, end: Duration) -> bool {
         let end = self.start + end;
         let sent_before = self.sent_count;
@@ -109,7 +116,10 @@ impl<T: Item> Cluster<T> {
                 self.now = end;
                 return self.sent_count > sent_before;
             };
-            assert!(next > self.now || Some(next) == arrival, "a node spins");
+            assert!(
+                next > self.now || Some(next) == arrival,
+                "a timer is still due after it was handled"
+            );
             self.now = next.max(self.now);
             while let Some(entry) = self.in_flight.first_entry()
                 && entry.key().0 <= self.now
@@ -195,7 +205,7 @@ fn single_item_takes_two_hops_and_one_confirmation_per_link() {
     assert_eq!(
         cluster.sent_count - startup_message_count,
         1 + 4 + 4,
-        "one message up, four down, four confirmations"
+        "one message to the hub, four from the hub, and four confirmations"
     );
     assert!(
         !cluster.run_until(secs(1000)),
@@ -217,10 +227,17 @@ fn partitioned_nodes_agree_on_a_new_hub() {
     assert_eq!(hubs, [0, 0, 0, 3, 3, 3]);
     assert!(!cluster.has_converged());
     cluster.run_until(secs(22));
-    assert!(cluster.has_converged(), "two seconds after the heal");
+    assert!(
+        cluster.has_converged(),
+        "no convergence two seconds after the partition healed"
+    );
     cluster.run_until(secs(40));
     let hubs: BTreeSet<usize> = cluster.nodes.iter().map(StarNode::hub).collect();
-    assert_eq!(hubs, BTreeSet::from([0]), "all follow one hub again");
+    assert_eq!(
+        hubs,
+        BTreeSet::from([0]),
+        "all nodes use the same hub again"
+    );
 }
 
 #[test]
@@ -246,7 +263,7 @@ fn large_backlog_is_split_into_bounded_messages() {
     }
 }
 
-/// A running total. Each one supersedes the earlier totals from the same node.
+/// A running total. Each total supersedes the earlier totals from the same node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Total(u64);
 
@@ -292,7 +309,7 @@ fn restarted_node_receives_the_full_state() {
         assert_eq!(
             cluster.received[restarted_node].len(),
             100,
-            "n{restarted_node}, its own items too"
+            "n{restarted_node} must receive all items, including its own"
         );
         cluster.publish(restarted_node, 100);
         cluster.run_until(secs(15));
@@ -304,8 +321,8 @@ fn restarted_node_receives_the_full_state() {
     }
 }
 
-/// The hub's messages omit node 2's items, because node 2 sent them itself. After a restart, node 2 no longer has those
-/// items. If it acknowledged such a message anyway, the hub would never send them.
+/// When the hub sends to node 2, it omits the items that node 2 published. But node 2 loses those items when it
+/// restarts. If node 2 then acknowledged one of these incomplete messages, the hub would never send the missing items.
 #[test]
 fn restarted_node_recovers_items_omitted_from_hub_messages() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -325,8 +342,8 @@ fn restarted_node_recovers_items_omitted_from_hub_messages() {
     assert_eq!(cluster.received[2].len(), 5);
 }
 
-/// A delayed message from before a node's restart makes the hub discard its state for that node. The cluster must still
-/// converge.
+/// A node sends a message and then restarts. When the message arrives late, the hub discards its state for that node.
+/// The cluster must still converge.
 #[test]
 fn delayed_pre_restart_message_does_not_block_delivery() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -357,8 +374,8 @@ fn delayed_pre_restart_message_does_not_block_delivery() {
     );
 }
 
-/// All 50 nodes have a log, but only one log changes. A message that listed all logs would exceed the size limit that
-/// this test checks.
+/// Every node keeps 50 logs of items, one per publisher. In this test, only one log changes. A message that listed all
+/// 50 logs would exceed the test's limit of 250 bytes.
 #[test]
 fn message_lists_only_changed_logs() {
     let mut cluster = Cluster::<i64>::new(50, WINDOWS, 0);
@@ -383,7 +400,8 @@ fn message_lists_only_changed_logs() {
     );
 }
 
-/// 5,000 items published within one direct-send window do not fit into one message.
+/// With `Windows::swift`, a node collects its items for 8 ms and then sends them directly to all other nodes. A burst
+/// of 5,000 items needs several messages, which must all arrive after one hop.
 #[test]
 fn direct_send_delivers_a_multi_message_burst() {
     let mut cluster = Cluster::new(4, Windows::swift(), 0);
@@ -397,8 +415,9 @@ fn direct_send_delivers_a_multi_message_burst() {
     }
 }
 
-/// A message that takes longer than planned misses the hub's round. The hub sends the message's items once they have
-/// waited one round interval in total, not one interval after the missed round.
+/// Nodes time their messages to reach the hub just before a round, so a delayed message misses its round. The hub must
+/// not hold the late items until the next regular round. It must send them as soon as their total wait, at the sender
+/// and at the hub, reaches one round interval.
 #[test]
 fn late_items_wait_at_most_one_round_interval() {
     let mut cluster = Cluster::<i64>::new(3, WINDOWS, 0);
@@ -420,6 +439,8 @@ fn late_items_wait_at_most_one_round_interval() {
     assert!(max_latency < bound, "{max_latency:?}");
 }
 
+/// A node confirms a message by echoing the message's timestamp. Node 1 has incarnation number 7, so an echo that is
+/// addressed to incarnation 6 confirms nothing.
 #[test]
 fn echo_for_an_earlier_incarnation_is_ignored() {
     let mut cluster = Cluster::<i64>::new(2, WINDOWS, 0);

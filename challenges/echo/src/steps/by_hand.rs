@@ -1,6 +1,6 @@
 //! Step 1: a node written with `serde_json` alone.
 //!
-//! **Wrong** for requests other than `init` and `echo`, which get no reply.
+//! **Wrong** if a client sends a request other than `init` or `echo`: the node does not reply.
 
 use std::io::{self, Write, stdin, stdout};
 
@@ -21,7 +21,7 @@ pub fn run() -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the reply to a request, or `None` if its type is unknown.
+/// Returns the reply to a request, or `None` if the request's type is unknown.
 fn reply(request: &Value) -> Option<Value> {
     let body = &request["body"];
     let mut reply = match body["type"].as_str()? {

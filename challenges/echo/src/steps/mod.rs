@@ -1,3 +1,3 @@
-//! The lesson's first step, a node that does not use the runtime.
+//! The lesson's first step: a node that does not use the `glomers` runtime.
 
 pub mod by_hand;

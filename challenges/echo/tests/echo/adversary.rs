@@ -1,5 +1,5 @@
-//! Tests the solution against the adversary,
-//! a nemesis that watches the traffic and attacks the node in charge.
+//! Tests the solution against the *adversary*, a nemesis that watches the network traffic to choose which node to
+//! attack.
 
 use eddy_bench::simulation::secs;
 
@@ -7,7 +7,7 @@ use crate::attack::{Traffic, assert_survives};
 
 #[test]
 fn echoed_values_are_correct_despite_kills() {
-    // The swarm generates random test configurations, in which the adversary may kill nodes.
+    // A swarm generates random test configurations. Each run lasts 3 s, and the last second is free of faults.
     let swarm = crate::swarm().time_limit(secs(3), secs(1));
     assert_survives(swarm, Traffic::NoneBetweenNodes, crate::run);
 }

@@ -1,11 +1,11 @@
-//! Checks that the lesson's shell command prints the output that the lesson shows.
+//! Runs the shell command from the lesson (`README.md`), and checks that the lesson shows the actual output.
 
 use std::process::Command;
 
 const LESSON: &str = include_str!("../../README.md");
 
-/// Extracts the lesson's `printf` command, which is the first stage of its shell pipeline. Also returns the JSON blocks
-/// that follow the command, which show the expected output.
+/// Returns the lesson's `printf` command and the expected outputs. The command is the first stage of the lesson's shell
+/// pipeline. The outputs are the JSON blocks that follow the command.
 fn printf_command_and_outputs() -> (&'static str, Vec<&'static str>) {
     let start = LESSON.find("printf ").expect("the lesson has a pipeline");
     let (printf_command, rest) = LESSON[start..].split_once(" | ").unwrap();
@@ -14,6 +14,7 @@ fn printf_command_and_outputs() -> (&'static str, Vec<&'static str>) {
     (printf_command, outputs.collect())
 }
 
+/// Pipes the output of `printf_command` into this crate's `echo` binary, and returns what the binary prints.
 fn run_pipeline(printf_command: &str, arguments: &str) -> String {
     let output = Command::new("sh")
         .args(["-c", &format!("{printf_command} | \"$0\" {arguments}")])
@@ -24,8 +25,8 @@ fn run_pipeline(printf_command: &str, arguments: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// The lesson's command sends `init`, and then a request of an unknown type. The first JSON block shows the output of
-/// the `by-hand` step, and the second shows the error with which the solution replies.
+/// The lesson's command sends `init`, and then a request of an unknown type. The first JSON block shows the output with
+/// `--strategy by-hand`. The second block shows the error reply from the default strategy.
 #[test]
 fn output_for_unknown_request_matches_lesson() {
     let (printf_command, outputs) = printf_command_and_outputs();

@@ -1,4 +1,4 @@
-//! Tests echo in simulation.
+//! Tests the echo node in a simulated cluster.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -28,7 +28,7 @@ fn load() -> Load {
     Load::of(workload::Echo).rate(100.0).time_limit(secs(10))
 }
 
-/// Challenge 1, with three nodes. The nodes do not communicate, so a partition has no effect.
+/// Runs the echo workload on three nodes. The nodes do not communicate with each other, so a partition has no effect.
 #[test]
 fn partition_does_not_affect_replies() {
     for_each_seed(|seed| {
@@ -97,8 +97,9 @@ fn paused_node_answers_after_resuming() {
         run.assert_valid();
         assert_eq!(run.pauses(), 1);
         assert_eq!(run.ok_fraction(), 1.0);
+        // The 1.0 quantile is the maximum.
         let max_latency = run.latency_of("echo", 1.0);
-        // A request sent at the start of the pause is answered when the pause ends.
+        // A request that arrives at the start of the 2 s pause is not answered until the pause ends.
         assert!(
             max_latency > ms(1500) && max_latency <= ms(2001),
             "{max_latency:?}"
@@ -106,8 +107,8 @@ fn paused_node_answers_after_resuming() {
     });
 }
 
-/// Returns a swarm (a generator of random test configurations). It has no faults on the links between nodes, because
-/// the nodes do not communicate with each other.
+/// Returns a *swarm*, which generates random test configurations. The swarm injects no faults on the links between
+/// nodes, because the nodes do not use those links.
 fn swarm() -> Swarm {
     Swarm::of(workload::Echo).without(&FaultKind::OF_LINKS)
 }

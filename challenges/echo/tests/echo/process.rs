@@ -1,4 +1,4 @@
-//! Tests echo as a real process with real pipes.
+//! Runs the `echo` binary as a child process, and tests it through its stdin and stdout.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -32,7 +32,7 @@ fn reply(id: usize, text: &str) -> String {
     )
 }
 
-/// Writes the whole input, closes it, and returns all lines of output.
+/// Starts the binary, writes `input` to its stdin, and closes stdin. Returns the lines of its stdout.
 fn run_with_input(input: String) -> Vec<String> {
     let (mut child, _limit) = spawn_echo();
     let mut stdin = child.stdin.take().unwrap();
@@ -88,7 +88,7 @@ fn line_longer_than_the_pipe_buffer_is_answered() {
     assert!(lines[1..] == [reply(1, &text), reply(2, "short")]);
 }
 
-/// A harness that writes all requests before it reads any replies must not deadlock.
+/// A test harness may write all requests before it reads any replies. That must not cause a deadlock.
 #[test]
 fn unread_replies_do_not_block_input() {
     let count = 20_000;
@@ -122,8 +122,9 @@ fn exits_cleanly_on_broken_pipe() {
     let mut stdin = child.stdin.take().unwrap();
     drop(child.stdout.take());
     writeln!(stdin, "{INIT}").unwrap();
-    // If another test spawns a process right now, that process briefly inherits the read end and keeps the pipe open.
-    // So keep sending requests until the node exits.
+    // Another test may spawn a process at this moment. That process briefly inherits the read end of the node's stdout
+    // pipe, and keeps the pipe open. The node's first write may therefore succeed, so keep sending requests until the
+    // node exits.
     let status = loop {
         if let Some(status) = child.try_wait().unwrap() {
             break status;
@@ -156,7 +157,7 @@ fn seed_is_logged_and_differs_between_processes() {
     assert_ne!(logged_seed(), logged_seed());
 }
 
-/// The `by-hand` step answers the workload's requests and ignores all others.
+/// `by-hand` is the lesson's first implementation of the echo node.
 #[test]
 fn by_hand_strategy_answers_only_init_and_echo() {
     let lines = [

@@ -1,4 +1,4 @@
-//! Tests echo line by line over an in-memory link.
+//! Runs the echo node over an in-memory link, and compares each line of its output with a transcript.
 
 use echo::Echo;
 use glomers::{Link, Seams};
@@ -23,6 +23,7 @@ fn output_matches_transcript() {
         .unwrap();
     runtime.block_on(async {
         let (link, to_node, mut from_node) = Link::in_memory();
+        // `Seams` holds the node's clock, random seed and logger. The seed here is 1.
         let node_task =
             tokio::task::spawn_local(glomers::serve(link, Seams::simulated(1), |_| Echo));
         for line in TRANSCRIPT.trim().lines() {

@@ -1,14 +1,17 @@
-//! The hardened solution: one versioned key per node in seq-kv, group commit, and a cache that is refreshed on demand.
+//! The hardened (fault-tolerant) g-counter. It uses one versioned key per node in seq-kv, Maelstrom's sequentially
+//! consistent key-value store.
 //!
-//! Each node stores the total of its own clients' adds under its own key. That total is the node's *share* (module
-//! [`share`]), and the counter is the sum of all shares. Three techniques keep the message count low and reads fresh:
+//! Each node sums the `add` requests that it receives, and stores the total under its own key. That total is the node's
+//! *share* (module [`share`]), and the counter is the sum of all shares. Three techniques keep the message count low
+//! and the reads fresh:
 //!
-//! - **Group commit.** One request to seq-kv is in flight at a time, and it stores all waiting adds.
-//! - **Cached reads.** A node caches the other nodes' shares. It refreshes the cache about once per *period*, a
-//!   configurable interval. It does so right after a write that it would make anyway, and only while clients are
-//!   reading.
-//! - **A write before each refresh.** A read from seq-kv is never older than the same node's last write. A node
-//!   therefore updates its own key first, and then reads the others.
+//! - **Group commit.** A node has at most one write to seq-kv in flight. Each write stores all the adds that are
+//!   waiting.
+//! - **Cached reads.** A node caches the other nodes' shares. While clients are reading, it *refreshes* the cache about
+//!   once per *period*, a configurable interval.
+//! - **A write before each refresh.** A read from seq-kv may be stale, but it reflects everything that happened before
+//!   the reader's own last write. A node therefore writes its own key first, and then reads the other nodes' keys. When
+//!   there are adds to store, the same write serves both purposes.
 //!
 //! Start with module `share`. In this file, `add` and `read` serve clients, and `sync_with_store` talks to seq-kv.
 
@@ -34,8 +37,9 @@ pub enum Ack {
 }
 
 impl Ack {
-    /// Returns the refresh period that keeps challenge 4 within its limit on messages per operation. A shorter period
-    /// exceeds the limit, and a longer one makes reads staler. DESIGN.md derives the values.
+    /// Returns the refresh period for this mode. It is chosen to meet the target for messages per operation in Fly.io's
+    /// challenge 4. A shorter period would miss the target, and a longer period would make reads staler. DESIGN.md
+    /// derives the values.
     pub fn period(self) -> Duration {
         match self {
             Ack::SeqKv => Duration::from_millis(1500),
@@ -46,12 +50,13 @@ impl Ack {
 
 /// A node of the hardened grow-only counter.
 ///
-/// A read includes every add that was in seq-kv two periods earlier, and every add that this node has acknowledged.
-/// With a period of zero, a read includes every add that was in seq-kv when the read arrived.
+/// A read includes every add that this node has acknowledged, and every add that seq-kv stored at least two periods
+/// before the read. With a period of zero, a read therefore includes every add that was in seq-kv when the read
+/// arrived.
 pub struct GCounter {
     ack: Ack,
-    /// Once the cached shares are this old, the next write also refreshes them. Once they are twice this old, reads
-    /// wait for a refresh.
+    /// Once the cached shares are one period old, the node refreshes them after its next write. Once they are two
+    /// periods old, reads wait for a refresh.
     period: Duration,
     /// The sum of the adds since this process started, whether or not they are stored yet.
     added_total: Cell<u128>,
@@ -65,16 +70,16 @@ pub struct GCounter {
     /// Wakes the background loop when there is a new add or a waiting read.
     work_signal: Notify,
     progress: Cell<Progress>,
-    /// Notifies waiting clients of progress. `Notify` wakes them in FIFO order, as deterministic simulation requires. A
-    /// `watch` channel would wake them in random order.
+    /// Wakes the waiting requests when `progress` changes. `Notify` wakes them in FIFO order, which keeps simulations
+    /// deterministic. A `watch` channel would wake them in random order.
     progress_signal: Notify,
 }
 
-/// The state that a node reports to Eddy's live view and player.
+/// The state that a node reports for display in Eddy, the test harness.
 #[derive(Serialize)]
 struct DisplayState {
     value: u128,
-    /// The sum of the adds that are not stored yet, and that a crash would lose.
+    /// The sum of the adds that are not stored yet. A crash would lose these adds.
     not_stored: u128,
     shares: BTreeMap<NodeId, u128>,
 }
@@ -90,11 +95,12 @@ struct ReadState {
     latest_refresh: Cell<Refresh>,
 }
 
-/// A refresh of the other shares. A refresh observes every write that seq-kv had applied before the refresh started.
+/// One refresh of the cached shares. It observes every write that seq-kv had applied before the refresh started.
 #[derive(Clone, Copy, Default)]
 struct Refresh {
+    /// The sequence number. The first refresh has number 1.
     number: u64,
-    /// `None` in the default value, which means that there has been no refresh yet.
+    /// The start time, or `None` in the placeholder that is used before the first refresh.
     started_at: Option<Instant>,
 }
 
@@ -162,7 +168,7 @@ impl GCounter {
 
     fn sum(&self) -> u128 {
         let own_total = match self.ack {
-            // Count only stored adds, because a crash may still lose the unstored ones.
+            // Count only stored adds, because a crash could lose the rest.
             Ack::SeqKv => self.own_share.get().total,
             Ack::Local => self.recovered_total.get() + self.added_total.get(),
         };
@@ -170,7 +176,7 @@ impl GCounter {
         own_total + peer_shares.values().map(|share| share.total).sum::<u128>()
     }
 
-    /// Reports the value of the counter and all known shares to Eddy, for display.
+    /// Reports the counter's value and all known shares, so that Eddy can display them.
     fn show(&self, cx: &Context) {
         cx.show(|| {
             let mut shares = BTreeMap::from([(cx.id().into(), self.own_share.get().total)]);
@@ -205,8 +211,8 @@ impl GCounter {
         self.progress_signal.notify_waiters();
     }
 
-    /// Waits until there is an add to store or a read that needs a refresh. With [`Ack::Local`], adds are held back
-    /// until `store_at`.
+    /// Waits until there is an add to store or a read that needs a refresh. With [`Ack::Local`], adds are not due to be
+    /// stored until `store_at`.
     async fn wait_for_work(&self, store_at: Instant) {
         while !self.read_state.has_waiting_read.get() {
             let has_unstored_adds = self.added_total.get() > self.progress.get().stored_total;
@@ -221,8 +227,8 @@ impl GCounter {
         }
     }
 
-    /// Stores all pending adds. Also refreshes the other shares if a read is waiting, or if clients are reading and the
-    /// last refresh is at least one period old.
+    /// Stores all pending adds, and then refreshes the cached shares if necessary. A refresh is necessary if a read is
+    /// waiting for one. It is also necessary if clients are reading and the last refresh is at least one period old.
     async fn sync_with_store(&self, cx: &Context) {
         let latest_refresh = self.read_state.latest_refresh.get();
         let is_refresh_due = self.read_state.has_recent_read.get()
@@ -237,8 +243,8 @@ impl GCounter {
             self.read_state.has_waiting_read.set(false);
         }
         let added_total = self.added_total.get();
-        // Write a new version of this node's share even if there are no adds, so that the following reads from seq-kv
-        // are not stale.
+        // Write a new version of this node's share even if there are no adds. Without a write, seq-kv could return
+        // stale shares to the refresh below.
         let own_share = self
             .own_share
             .get()
@@ -285,6 +291,7 @@ impl Node for GCounter {
     }
 
     async fn background(&self, cx: &Context) {
+        // Load the share that this node stored before any restart, and fence off writes from the previous process.
         let own_share = share::take_over(cx).await;
         self.recovered_total.set(own_share.total);
         self.own_share.set(own_share);

@@ -1,20 +1,21 @@
-//! A node's share of the counter: the total of its clients' adds, stored under a seq-kv key that only this node writes.
+//! Stores each node's *share* of the counter: the sum of the `add` requests that the node has accepted. Each share has
+//! its own key in seq-kv, and only the share's owner writes that key.
 //!
-//! A plain write is not enough. A node may crash while a write is in flight, and restart before the write arrives. That
-//! write would overwrite whatever the new process has stored. A share therefore has a version and is replaced by
-//! compare-and-set, which costs two messages, just like a write. A request from the crashed process finds a newer
-//! version and fails.
+//! A plain write is not safe. A node may crash while a write is in flight, and restart before the write arrives. The
+//! late write would overwrite whatever the new process has stored. To prevent this, each share has a version number,
+//! and the node replaces its share with compare-and-set. A late request from the crashed process then fails, because
+//! the version has changed. Compare-and-set costs two messages, just like a write.
 
 use glomers::prelude::*;
 use serde_json::value::{RawValue, to_raw_value};
 
-/// The stored share of a node. Shares compare by version, so the newer one is greater.
+/// The stored share of a node. Shares are ordered by version, so a newer share is greater than an older share.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Share {
-    /// Number of times that this share was replaced.
+    /// The number of times that this share has been replaced.
     pub version: u64,
-    /// The sum of all adds that the node has accepted, across restarts. Each add fits in 64 bits, but the sum can be
-    /// larger.
+    /// The sum of all `add` requests that the node has accepted, across restarts. Each amount fits in 64 bits, but the
+    /// sum can be larger.
     pub total: u128,
 }
 
@@ -32,11 +33,11 @@ impl Share {
     }
 }
 
-/// Returns the share that this node stored before a restart, and increments the share's version. Requests that are
-/// still in flight from before the restart then fail.
+/// Increments the version of this node's stored share, and returns the updated share. If the node has restarted, any
+/// writes that its previous process left in flight will then fail.
 ///
-/// The share is read and then replaced by compare-and-set. If the read was stale, the compare-and-set fails and both
-/// are retried. If the key holds something other than a share, the node [stops](Context::fail).
+/// This function reads the share and then replaces it with compare-and-set. If the read was stale, the compare-and-set
+/// fails, and the function starts over. If the key holds something other than a share, the node [stops](Context::fail).
 ///
 /// # Panics
 ///
@@ -70,8 +71,8 @@ pub async fn replace(old: Share, new: Share, cx: &Context) {
     }
 }
 
-/// Reads the share of `node`, or returns zero if `node` has stored nothing. The result is at least as recent as the
-/// caller's last write.
+/// Reads the share of `node`. Returns a share with version 0 and total 0 if `node` has stored nothing. The read may be
+/// stale, but it sees a state of seq-kv that includes the caller's last write.
 ///
 /// If the key holds something other than a share, this node [stops](Context::fail).
 ///
@@ -92,12 +93,14 @@ pub async fn of(node: &str, cx: &Context) -> Share {
     read_share(node, cx).await
 }
 
-/// Parses the value of a node's key, and stops this node if it is not a share. If the key does not exist (`stored_json`
-/// is `None`), returns the zero share.
+/// Parses the value of `node`'s key as a share. Returns the default share if the key does not exist (`stored_json` is
+/// `None`).
 ///
-/// Parsing is not left to the seq-kv client, because the client would report an invalid value as a transient error, and
-/// the read would be retried forever. For an invalid value, this function also returns the zero share. That has no
-/// effect, because a stopped node sends no more messages.
+/// If the value is not a valid share, this function stops the local node. It then returns the default share, which is
+/// harmless because a stopped node sends no more messages.
+///
+/// The seq-kv client could parse the value itself, but it would report an invalid value as a transient error. The read
+/// would then be retried forever.
 fn parse(node: &str, stored_json: Option<&RawValue>, cx: &Context) -> Share {
     let Some(json) = stored_json else {
         return Share::default();
@@ -110,7 +113,7 @@ fn parse(node: &str, stored_json: Option<&RawValue>, cx: &Context) -> Share {
     })
 }
 
-/// Retries after transient errors. Every operation on a share is safe to retry.
+/// Calls `attempt`, and retries it after transient errors. Every operation on a share is safe to retry.
 async fn with_retries<T>(
     cx: &Context,
     attempt: impl AsyncFnMut(&Context) -> Result<T>,

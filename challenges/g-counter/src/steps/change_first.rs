@@ -1,14 +1,14 @@
-//! Step 3: write before each read, because a read from seq-kv is never older than the same node's last write.
+//! Step 3: write before each read. This helps because seq-kv never shows a node a state from before that node's last
+//! write.
 //!
-//! No read is stale. But every operation takes at least four messages, and all nodes contend for one
-//! key.
+//! No read is stale now, but every operation takes at least four messages, and all nodes contend for one key.
 
 use glomers::prelude::*;
 
 use crate::steps::compare_and_set::CompareAndSet;
 use crate::steps::node::Step;
 
-/// Writes to a dummy key before it reads the sum.
+/// A counter that first changes a dummy key, and then reads the sum.
 pub struct ChangeFirst;
 
 impl Step for ChangeFirst {
@@ -24,7 +24,8 @@ impl Step for ChangeFirst {
 
 /// Writes to a dummy key, so that this node's next reads include everything that is stored now.
 ///
-/// The value is random. If the write were a no-op, seq-kv could order it in the past, and reads would stay stale.
+/// The value is random so that the write changes the key. If a write changes nothing, seq-kv may treat it as if it had
+/// happened earlier, and reads can stay stale.
 pub(super) async fn catch_up(cx: &Context) -> Result<()> {
     let key = format!("{} reads", cx.id());
     let nonce: u32 = cx.rng().random();

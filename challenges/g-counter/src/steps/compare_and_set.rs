@@ -1,6 +1,6 @@
 //! Step 2: update the sum with compare-and-set, so that no update is lost.
 //!
-//! **Wrong**: a read may be stale, no matter how long ago the last add was.
+//! **Wrong**: seq-kv allows stale reads, so a read may miss an add that finished long ago.
 
 use glomers::prelude::*;
 

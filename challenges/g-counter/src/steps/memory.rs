@@ -1,6 +1,7 @@
-//! Step 5: serve reads from a cache of the other nodes' totals, and refresh it periodically.
+//! Step 5: cache the other nodes' totals in memory, and serve reads from that cache. A node's *total* is the sum of the
+//! adds that it has received. The cache is refreshed periodically.
 //!
-//! **Wrong** if a node restarts, because its total starts again from zero and overwrites the total in seq-kv.
+//! **Wrong** if a node restarts: its total starts again from zero, and its next add overwrites the total in seq-kv.
 
 use glomers::prelude::*;
 
@@ -10,7 +11,7 @@ use crate::steps::own_key::{OwnKey, sum_of_others};
 /// The time between refreshes. A read misses the adds that other nodes have stored since the last refresh.
 const PERIOD: Duration = Duration::from_millis(1500);
 
-/// Caches the sum of the other nodes' totals.
+/// A counter that caches the sum of the other nodes' totals in memory.
 #[derive(Default)]
 pub struct Memory {
     own_key: OwnKey,

@@ -1,4 +1,4 @@
-//! The steps of the lesson, one file each. They implement [`Step`](node::Step).
+//! The steps of the lesson, one per file. Each step implements the [`Step`](node::Step) trait.
 
 pub mod change_first;
 pub mod compare_and_set;
@@ -7,5 +7,6 @@ pub mod node;
 pub mod one_key;
 pub mod own_key;
 
+// The `hardened` module is also available under its former path, `steps::versions`.
 #[doc(hidden)]
 pub use crate::hardened as versions;

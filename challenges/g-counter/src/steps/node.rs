@@ -1,4 +1,4 @@
-//! The client protocol, and the node that steps 1 to 5 share.
+//! The client protocol, and the node implementation that is common to steps 1 to 5 of the lesson.
 
 use glomers::prelude::*;
 
@@ -8,7 +8,7 @@ use glomers::prelude::*;
 pub enum Request {
     /// Adds to the counter.
     Add {
-        /// Amount to add; must not be negative.
+        /// The amount to add, which is never negative.
         delta: u64,
     },
     /// Asks for the value of the counter.
@@ -40,7 +40,7 @@ pub trait Step: 'static {
     /// Returns the value of the counter.
     async fn read(&self, cx: &Context) -> Result<u128>;
 
-    /// Runs concurrently with the handlers.
+    /// Does any background work, concurrently with `add` and `read`.
     async fn background(&self, _cx: &Context) {}
 }
 

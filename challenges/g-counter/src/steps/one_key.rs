@@ -1,6 +1,7 @@
 //! Step 1: keep the sum under one key, and implement `add` as a read followed by a write.
 //!
-//! **Wrong**: if two nodes add concurrently, one overwrites the other's sum. This is a lost update.
+//! **Wrong**: if two nodes add concurrently, one node can overwrite the sum that the other just wrote. This is a lost
+//! update.
 
 use glomers::prelude::*;
 

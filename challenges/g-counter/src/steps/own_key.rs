@@ -1,7 +1,9 @@
-//! Step 4: give each key a single writer, so that adds do not contend. With three nodes, a read now takes six messages.
+//! Step 4: give each node its own key, so that adds do not contend. The key holds the node's *total*, the sum of the
+//! adds that it has received. With three nodes, a client's read now takes six messages: one write and two reads in
+//! seq-kv, each with a reply.
 //!
-//! **Wrong** if a node restarts, because its total starts again from zero and overwrites the total in seq-kv. If a node
-//! has several clients, a delayed write may also overwrite a newer one.
+//! **Wrong** if a node restarts: its total starts again from zero, and its next add overwrites the total in seq-kv. If
+//! a node has several clients, a delayed write may also overwrite a newer total.
 
 use glomers::prelude::*;
 
@@ -28,7 +30,7 @@ impl Step for OwnKey {
     }
 }
 
-/// Returns the sum of everything that the other nodes have stored.
+/// Returns the sum of the other nodes' totals. `catch_up` first writes to seq-kv, so that the reads are not stale.
 pub(super) async fn sum_of_others(cx: &Context) -> Result<u128> {
     catch_up(cx).await?;
     let mut sum = 0;

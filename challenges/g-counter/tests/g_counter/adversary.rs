@@ -1,5 +1,5 @@
-//! Tests the solutions and the lesson's steps against the adversary,
-//! a nemesis that watches the traffic and attacks the node in charge.
+//! Tests the counter's strategies against the *adversary*, a nemesis that watches the traffic to choose its faults. A
+//! *strategy* (a `Variant`) is either a complete solution or an intermediate step of the lesson.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use g_counter::Variant;
@@ -7,8 +7,8 @@ use glomers::Context;
 
 use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
 
-/// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
-/// protocol has no elections to wait for.
+/// Returns a swarm (a generator of random test configurations). Its runs last only 6 s, and the last second is free of
+/// faults. Short runs are enough, because the protocol has no elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
@@ -20,12 +20,15 @@ fn run_step(config: &Configuration, step: Variant) -> Run {
         .run(config.load())
 }
 
+/// Asserts that the adversary finds no bug in `step`. The nodes communicate only through the key-value store, so there
+/// is no traffic between them.
 fn assert_step_survives(step: Variant) {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, |config| {
         run_step(config, step)
     });
 }
 
+/// `crate::swarm::run` runs the `versions` strategy.
 #[test]
 fn versions_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, crate::swarm::run);
@@ -41,8 +44,9 @@ fn change_first_strategy_survives_adversary() {
     assert_step_survives(Variant::ChangeFirst);
 }
 
-/// A burst of adds sends several writes at once, and an older total can reach the store last. The `memory` strategy has
-/// the same bug.
+/// In the `own-key` strategy, each node writes its total to its own key in the key-value store. Concurrent adds cause
+/// concurrent writes, so an older total can arrive last and overwrite a newer total. The `memory` strategy has the same
+/// bug.
 #[test]
 fn adversary_finds_lost_update_in_own_key_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);

@@ -7,7 +7,8 @@ use g_counter::Ack;
 
 use crate::counter;
 
-/// At the end of each schedule, the cluster is left to converge. Every node must then return the sum.
+/// After each schedule, the cluster gets time to converge. A final read at every node must then return the sum of both
+/// adds.
 #[test]
 fn sum_is_correct_under_every_schedule() {
     let exploration = explore(&Scope::new(), |schedule| {
@@ -15,6 +16,7 @@ fn sum_is_correct_under_every_schedule() {
             .client(0, ["add 1"])
             .client(1, ["add 3"])
             .final_operation("read");
+        // With `Ack::SeqKv`, a node acknowledges an add only after seq-kv has stored it.
         let simulation = schedule.simulation().nodes(2, counter(Ack::SeqKv));
         simulation.run(load).assert_safe();
     });

@@ -1,4 +1,5 @@
-//! Tests how nodes react when another program has written to their keys in seq-kv.
+//! Tests how a node reacts to a *foreign value*: a value that another program has written to one of the counter's keys
+//! in seq-kv, Maelstrom's key-value service.
 
 use std::time::Duration;
 
@@ -8,8 +9,8 @@ use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
-/// Runs n0 against a seq-kv in which `key` holds a string, and sends `request` to n0. Returns the error that stopped
-/// the node, or the reply that the client got.
+/// Runs node n0 against a fake seq-kv in which `key` holds the string `"foreign"`, and sends `request` to n0. Returns
+/// `Ok` with the node's reply, or `Err` with the error message if the node exits.
 fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result<Value, String> {
     let (link, to_node, mut from_node) = Link::in_memory();
     let send = |src: &str, body: Value| {
@@ -27,7 +28,7 @@ fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result
                 return body.clone();
             }
             if message["dest"] == "seq-kv" {
-                // Error code 20 means that the key does not exist, and 22 that a compare-and-set found another value.
+                // Error code 20 means "key does not exist". Code 22 means "precondition failed".
                 let mut reply = match (body["type"].as_str().unwrap(), body["key"] == key) {
                     ("read", true) => json!({"type": "read_ok", "value": "foreign"}),
                     ("read", false) => json!({"type": "error", "code": 20}),
@@ -40,6 +41,7 @@ fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result
         }
         std::future::pending().await
     };
+    // `Seams` supplies the node's clock, random seed and log.
     let node = glomers::serve(link, Seams::simulated(1), move |cx: &Context| {
         variant.node(cx)
     });
@@ -59,6 +61,7 @@ fn run_with_foreign_value(variant: Variant, key: &str, request: Value) -> Result
         .expect("the node neither replies nor stops")
 }
 
+/// `Variant::Versions` is the hardened (production-quality) solution.
 #[test]
 fn hardened_node_exits_and_reports_the_invalid_value() {
     for key in ["n0", "n1"] {

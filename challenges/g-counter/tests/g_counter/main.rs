@@ -1,7 +1,8 @@
 //! Tests the grow-only counter in simulation.
 //!
-//! Each node stores its own total in seq-kv, and caches the other nodes' totals. The *period* is the interval at which
-//! it refreshes that cache.
+//! Each node stores the total of its own clients' adds in Maelstrom's seq-kv service, and caches the other nodes'
+//! totals. The *period* is the time between two refreshes of that cache. With `Ack::SeqKv`, a node acknowledges an add
+//! after seq-kv has stored it. With `Ack::Local`, the node acknowledges the add immediately.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -33,7 +34,7 @@ fn counter(ack: Ack) -> impl Fn(&Context) -> GCounter + Clone {
     move |_| GCounter::new(ack, ack.period())
 }
 
-/// Creates a node without a read cache, so that every read waits for a refresh.
+/// Creates a node that does not cache totals, so every read fetches them from seq-kv.
 fn uncached_counter(_: &Context) -> GCounter {
     GCounter::new(Ack::SeqKv, Duration::ZERO)
 }
@@ -45,7 +46,7 @@ fn load() -> Load {
         .time_limit(secs(20))
 }
 
-/// Returns the maximum time until a stored add is visible to reads on every node.
+/// Returns how long an add can take to become visible on all nodes after seq-kv has stored it.
 fn max_read_lag() -> Duration {
     2 * Ack::SeqKv.period()
 }
@@ -63,7 +64,7 @@ fn print_metrics(run: &Run) {
     );
 }
 
-/// Challenge 4. The nodes do not communicate, so a partition has no effect.
+/// This is the scenario of challenge 4. The nodes talk only to seq-kv, so a partition between them has no effect.
 #[test]
 fn partition_does_not_affect_the_counter() {
     for_each_seed(|seed| {
@@ -82,8 +83,8 @@ fn partition_does_not_affect_the_counter() {
     });
 }
 
-/// Challenge 4 with local acknowledgement: a node acknowledges an add before seq-kv has stored it, which saves
-/// messages.
+/// This is the scenario of challenge 4 with `Ack::Local`. A node acknowledges an add before seq-kv has stored it, which
+/// saves messages.
 #[test]
 fn local_ack_mode_meets_lower_message_target() {
     for_each_seed(|seed| {
@@ -95,7 +96,7 @@ fn local_ack_mode_meets_lower_message_target() {
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.10, "{}", run.messages_per_op());
-        // An add may wait up to one more period before it is stored.
+        // The lag is up to three periods: one until seq-kv stores the add, and two until all nodes see it.
         assert_reads_are_fresh(&run, 3 * Ack::Local.period());
     });
 }
@@ -117,9 +118,9 @@ fn acknowledged_adds_survive_kills() {
     });
 }
 
-/// Nodes restart faster than the network delivers messages, so writes from a killed process can arrive after writes
-/// from its successor. If seq-kv accepted such a write, it would overwrite a newer total, and the checker would report
-/// lost adds.
+/// In this test, nodes restart faster than the network delivers messages. A write from before a kill can therefore
+/// reach seq-kv after a write from the restarted node. If seq-kv accepted the late write, it would overwrite a newer
+/// total, and the checker would report lost adds.
 #[test]
 fn late_writes_from_a_killed_process_are_rejected() {
     for_seeds(100, |seed| {
@@ -128,7 +129,8 @@ fn late_writes_from_a_killed_process_are_rejected() {
             .latency(Latency::exponential(ms(300)))
             .nemesis(Kill::one().every(ms(150)))
             .run(load().rate(20.0).time_limit(secs(10)).concurrency(12));
-        // In some runs no add is acknowledged, which `assert_valid` would reject. Check only the counter's values.
+        // `assert_valid` rejects a run in which no add is acknowledged, and that can happen here. Check only the
+        // counter's values.
         let workload_result = run.results().workload();
         assert_eq!(
             workload_result.verdict(),
@@ -153,8 +155,8 @@ fn local_ack_mode_loses_unstored_adds_on_kill() {
     assert!((0..5).any(loses_adds));
 }
 
-/// With a period of zero, no read is served from the cache. A read on any node includes all previously acknowledged
-/// adds, and is at least as large as every earlier read.
+/// With a period of zero, no read is served from the cache. A read on any node then includes all previously
+/// acknowledged adds, and never returns less than an earlier read.
 #[test]
 fn reads_with_zero_period_are_up_to_date() {
     for_each_seed(|seed| {
@@ -190,8 +192,8 @@ fn concurrent_adds_are_batched() {
     });
 }
 
-/// At this latency, some replies from seq-kv arrive after the timeout, so writes are retried. The run is valid only if
-/// no add is counted twice.
+/// With a mean latency of 400 ms, some requests to seq-kv time out, so nodes retry their writes. If a retry counted an
+/// add twice, the run would be invalid.
 #[test]
 fn retried_write_is_applied_once() {
     for_each_seed(|seed| {
@@ -216,7 +218,7 @@ fn retried_write_is_applied_once() {
     });
 }
 
-/// Without client requests, only startup and the final reads send messages.
+/// If clients send nothing until the final reads, nodes send messages only at startup and for those reads.
 #[test]
 fn idle_counter_sends_no_periodic_messages() {
     for_each_seed(|seed| {
@@ -224,8 +226,9 @@ fn idle_counter_sends_no_periodic_messages() {
             .nodes(3, counter(Ack::SeqKv))
             .run(Load::of(workload::GCounter).rate(0.0).time_limit(secs(20)));
         run.assert_valid();
-        // At startup, each of the three nodes reads and then updates its own key. For the final read, it updates its
-        // key again and reads the other two. Each request to seq-kv costs two messages.
+        // At startup, each of the three nodes makes two requests to seq-kv: it reads its own key and then updates it.
+        // For the final read, it makes three requests: it updates its key again, and reads the keys of the other two
+        // nodes. Each request costs two messages, including the reply.
         let (startup_messages, refresh_messages) = (4, 2 + 2 * 2);
         assert_eq!(
             run.journal().servers.sent,

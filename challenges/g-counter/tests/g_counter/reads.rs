@@ -5,7 +5,7 @@ use std::time::Duration;
 use eddy_bench::history::{Kind, Operation};
 use eddy_bench::simulation::Run;
 
-/// Returns the invocation and completion of each completed operation with function `f`.
+/// Returns the invocation and the completion of each completed operation whose name is `f`, such as `"add"`.
 fn completed_ops<'a>(
     run: &'a Run,
     f: &'a str,
@@ -25,8 +25,8 @@ fn int_value(op: &Operation) -> i64 {
     op.value.as_int().expect("an integer")
 }
 
-/// Asserts that every read lies between two bounds. It must include all adds that were acknowledged at least `lag`
-/// before its invocation. It must not include any add that was invoked after its completion.
+/// Asserts that every read lies between two bounds. A read must include all adds that were acknowledged at least `lag`
+/// before the read began. It must not include any add that was invoked after the read completed.
 pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     let acked_adds: Vec<_> = successful_ops(run, "add").collect();
     let pairs = run.history().pairs();
@@ -48,7 +48,8 @@ pub fn assert_reads_are_fresh(run: &Run, lag: Duration) {
     }
 }
 
-/// Asserts that reads are monotonic: each is at least as large as every read that completed before its invocation.
+/// Asserts that reads are monotonic: if one read completes before another begins, the later read returns at least as
+/// large a value.
 pub fn assert_reads_are_monotonic(run: &Run) {
     let reads: Vec<_> = successful_ops(run, "read").collect();
     for (read, completion) in &reads {

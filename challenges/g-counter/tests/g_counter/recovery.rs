@@ -8,14 +8,15 @@ use glomers::Context;
 
 use crate::outages::{Bounds, assert_recovers};
 
+/// Creates a node that acknowledges an add once seq-kv has stored it. The node uses the default refresh period.
 fn node(_: &Context) -> GCounter {
     GCounter::new(Ack::SeqKv, Ack::SeqKv.period())
 }
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // `recovery` bounds the time from the end of a fault until full service. `failover` bounds the time until a
-    // majority serves requests while a minority is down or cut off.
+    // After a fault ends, every node must serve requests and have every value within `recovery`. If a minority is down
+    // or cut off, the majority must serve requests within `failover`.
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),
@@ -24,8 +25,8 @@ fn cluster_recovers_from_outages_within_time_bounds() {
     assert_recovers(&bounds, cluster, || Load::of(workload::GCounter));
 }
 
-/// A round trip takes 1.2 s, and the runtime's default timeout for a call is 1 s. Each `cas_ok` reply shows that seq-kv
-/// has stored a write.
+/// A round trip takes 1.2 s, which is longer than the default call timeout of 1 s. The test counts `cas_ok` replies,
+/// because each such reply shows that seq-kv has stored a write.
 #[test]
 fn adds_are_stored_even_if_round_trips_exceed_the_call_timeout() {
     let run = Simulation::new(1)

@@ -1,4 +1,5 @@
-//! Tests the one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+//! Tests `Variant::Simple`, the short solution that fits in one source file. Set `EDDY_SEEDS=200` to run these tests
+//! with more seeds.
 
 use eddy_bench::nemesis::{Fault, Kill, Partition};
 use eddy_bench::net::Latency;
@@ -13,6 +14,7 @@ fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
 }
 
+/// Uses the settings of Fly.io's challenge 4, the grow-only counter.
 #[test]
 fn challenge_4_meets_message_target() {
     for_seeds(2, |seed| {
@@ -23,6 +25,7 @@ fn challenge_4_meets_message_target() {
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() <= 0.72, "{}", run.messages_per_op());
+        // Each node serves reads from a cache that it refreshes every 4 s, so a read may be about 4 s out of date.
         assert_reads_are_fresh(&run, ms(4100));
     });
 }
@@ -39,7 +42,8 @@ fn sum_is_correct_despite_partitions_and_latency() {
     });
 }
 
-/// Nodes restart so quickly that requests from a killed process arrive after requests from the restarted process.
+/// The nodes restart very quickly in this test. The key-value store can therefore receive a request from a node's old
+/// process after it has received a request from the new process.
 #[test]
 fn acknowledged_adds_survive_kills() {
     for_seeds(3, |seed| {

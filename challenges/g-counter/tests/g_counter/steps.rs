@@ -1,4 +1,5 @@
-//! Tests that each step of the lesson succeeds and fails as the lesson describes.
+//! Tests that each step of the lesson succeeds or fails as the lesson describes. Each step has its own strategy, and
+//! the enum `Variant` lists the strategies.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::check::counter::CounterAnalysis;
@@ -31,6 +32,7 @@ fn run(seed: Seed, strategy: Variant) -> Run {
 fn max_read_and_expected_sum(run: &Run) -> (i128, i128) {
     let analysis = run.results().workload_as::<CounterAnalysis>();
     let analysis = analysis.expect("the workload is a counter");
+    // Every add has a known outcome, so `analysis.certain` is the sum of all adds.
     assert_eq!(analysis.uncertain_count, 0);
     let values = analysis.final_reads.iter();
     let values = values.map(|read| read.value.as_int().expect("a counter is a number"));
@@ -38,7 +40,7 @@ fn max_read_and_expected_sum(run: &Run) -> (i128, i128) {
     (max_read.into(), analysis.certain)
 }
 
-/// This is the scenario in the README's picture.
+/// A diagram in the README shows this scenario.
 #[test]
 fn one_key_strategy_loses_a_concurrent_add() {
     let commands = r#"
@@ -56,7 +58,8 @@ fn one_key_strategy_loses_a_concurrent_add() {
     });
 }
 
-/// The node that made the last update reads the correct total, which shows that no add was lost.
+/// The node that made the last update reads the correct total, so no add was lost. If the run is invalid anyway,
+/// another node must have returned a stale total.
 #[test]
 fn compare_and_set_strategy_keeps_all_adds_but_has_stale_reads() {
     let is_stale = |seed| {
@@ -88,7 +91,9 @@ fn later_steps_are_valid_without_restarts() {
 
 #[test]
 fn own_key_strategy_adds_in_one_round_trip() {
+    // The 1.0 quantile is the maximum.
     let max_add_latency = |strategy| run(Seed(1), strategy).latency_of("add", 1.0);
+    // In the `ChangeFirst` strategy, all nodes still add to one shared key.
     let (shared_key_latency, own_key_latency) = (
         max_add_latency(Variant::ChangeFirst),
         max_add_latency(Variant::OwnKey),

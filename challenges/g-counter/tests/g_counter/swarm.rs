@@ -1,23 +1,25 @@
-//! Tests the grow-only counter with clusters, loads and faults generated from a seed.
+//! Tests the grow-only counter in random configurations. A seed determines the cluster, the load and the faults.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm};
 use eddy_bench::workload;
 use g_counter::{Ack, GCounter};
 use glomers::Context;
 
-/// Returns a swarm (a generator of random test configurations). It has no faults on the links between nodes, because
-/// the nodes do not communicate with each other.
+/// Returns a swarm (a generator of random test configurations). The swarm injects no faults into the links between
+/// nodes, because the nodes communicate only through seq-kv.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::GCounter).without(&FaultKind::OF_LINKS)
 }
 
 pub fn run(config: &Configuration) -> Run {
+    // The nodes acknowledge an add only after seq-kv has stored it. They use the default refresh period for that mode.
     let counter = |_: &Context| GCounter::new(Ack::SeqKv, Ack::SeqKv.period());
     let simulation = config.simulation().nodes(config.nodes, counter);
     simulation.run(config.load())
 }
 
-/// In some runs no add is acknowledged, which `assert_valid` would reject. `assert_safe` does not require progress.
+/// In some runs, the faults prevent every add from being acknowledged. `assert_valid` would reject such a run, so this
+/// test uses `assert_safe`, which does not require progress.
 #[test]
 fn sum_is_correct_under_random_faults() {
     swarm().for_each(10, |config| run(config).assert_safe());

@@ -9,8 +9,9 @@ use glomers::prelude::*;
 
 use crate::steps::node::{Set, Step, StepNode};
 
-/// The interval between gossip rounds. At 100 ms per hop, the median time for an element to reach all nodes is under a
-/// second, even if a partition forces it to be relayed along a chain of nodes. DESIGN.md derives the value.
+/// The interval between gossip rounds. It is short enough that an element reaches all nodes in a median time of under a
+/// second, at 100 ms per hop. This holds even if a partition forces the element to travel along a chain of nodes.
+/// DESIGN.md derives the value.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// A node that holds a replica of the set.

@@ -1,4 +1,5 @@
-//! The node that all steps share. It holds a replica of the set, and replies to clients immediately.
+//! The node that all steps of the lesson share. It holds a replica of the set, and replies to clients immediately. Each
+//! step supplies its own replication strategy.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -6,7 +7,8 @@ use std::rc::Rc;
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
 
-/// The maximum set size at which the node reports its elements for display in Eddy. Larger sets report only a count.
+/// The largest set whose elements are displayed in Eddy, the test harness. For a larger set, the node reports only the
+/// size.
 const MAX_DISPLAYED_ELEMENTS: usize = 300;
 
 /// A replication strategy. Each step of the lesson implements this trait.
@@ -18,13 +20,14 @@ pub trait Step: 'static {
     /// The body of the `gossip` messages that nodes exchange.
     type Message: DeserializeOwned + 'static;
 
-    /// Called when a client adds a new element. Sends the element to the other nodes, immediately or later.
+    /// Tells the other nodes about a new element, immediately or later. The node calls this when a client adds the
+    /// element.
     fn tell(&self, element: i64, cx: &Context);
 
     /// Returns the elements in a message from another node.
     fn elements(&self, message: Self::Message, cx: &Context) -> impl IntoIterator<Item = i64>;
 
-    /// Runs concurrently with the handlers.
+    /// Does the step's background work, if any. This runs concurrently with the node's request handlers.
     async fn background(&self, _set: &Set, _cx: &Context) {}
 }
 
@@ -33,7 +36,7 @@ pub trait Step: 'static {
 pub struct Set(RefCell<Rc<BTreeSet<i64>>>);
 
 impl Set {
-    /// Adds an element. Returns whether it is new.
+    /// Adds an element. Returns whether the element was new.
     fn insert(&self, element: i64) -> bool {
         Rc::make_mut(&mut self.0.borrow_mut()).insert(element)
     }
@@ -50,7 +53,7 @@ impl Set {
     }
 }
 
-/// The requests of clients and nodes.
+/// The requests that a node receives from clients and from other nodes.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request<M> {
@@ -76,7 +79,7 @@ pub enum Reply {
         /// The elements.
         value: Rc<BTreeSet<i64>>,
     },
-    /// Acknowledges a message from another node, if that node expects a reply.
+    /// Acknowledges a gossip message. This reply is sent only if the message's sender expects a reply.
     GossipOk {},
 }
 
@@ -101,7 +104,7 @@ impl<S: Step> Node for StepNode<S> {
     async fn handle(&self, request: Self::Request, cx: &Context) -> Result<Reply> {
         let reply = match request {
             Request::Add { element } => {
-                // Replicate only new elements; a known element is already being replicated.
+                // Replicate only new elements. Replication of a known element has already been started.
                 if self.set.insert(element) {
                     self.step.tell(element, cx);
                 }
@@ -117,6 +120,7 @@ impl<S: Step> Node for StepNode<S> {
                 Reply::GossipOk {}
             }
         };
+        // Report this node's state, so that Eddy can display it.
         cx.show(|| {
             let elements = self.set.snapshot();
             match elements.len() {

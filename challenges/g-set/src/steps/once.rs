@@ -1,6 +1,6 @@
-//! Step 1: send every element to all other nodes, once.
+//! Step 1 of the lesson: send each new element once to every other node.
 //!
-//! **Wrong**: if a message is lost, its receiver never gets the element.
+//! This step is deliberately **wrong**: if a message is lost, its receiver never gets the element.
 
 use glomers::prelude::*;
 
@@ -20,7 +20,7 @@ pub struct Once;
 impl Step for Once {
     type Message = Element;
 
-    /// Sends a client's new element to all other nodes.
+    /// Sends a newly added element to all other nodes.
     fn tell(&self, element: i64, cx: &Context) {
         for peer in cx.peers() {
             cx.send(peer, &Element { element });

@@ -1,7 +1,7 @@
-//! Step 2: an operation-based CRDT, which retries every element until it is acknowledged.
+//! Step 2 of the lesson: an operation-based CRDT that resends each element until the receiver acknowledges it.
 //!
 //! An element may arrive twice, which is harmless because insertion is idempotent. Each element costs two messages per
-//! peer.
+//! peer: the element itself and the acknowledgement.
 
 use glomers::prelude::*;
 
@@ -14,7 +14,7 @@ pub struct Retry;
 impl Step for Retry {
     type Message = Element;
 
-    /// Sends a client's new element to all other nodes, with retries.
+    /// Sends a newly added element to all other nodes. `deliver` retries in the background.
     fn tell(&self, element: i64, cx: &Context) {
         for peer in cx.peers() {
             cx.deliver(peer, Element { element });

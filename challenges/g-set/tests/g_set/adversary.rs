@@ -1,5 +1,5 @@
-//! Runs the solution and the steps of the lesson against the adversary,
-//! a nemesis that watches the traffic and attacks the node in charge.
+//! Tests the g-set strategies against the adversary. The adversary is a nemesis that watches the traffic, finds the
+//! node that acts as a leader, and attacks that node.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use g_set::Strategy;
@@ -7,8 +7,8 @@ use glomers::Context;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Returns a swarm (a generator of random test configurations) with short runs. Short runs are enough, because the
-/// protocol has no elections to wait for.
+/// Returns a swarm (a generator of random test configurations). Each run lasts 6 s, and the last second has no faults.
+/// Such short runs are enough, because the protocol has no elections to wait for.
 fn swarm() -> Swarm {
     crate::swarm::swarm().time_limit(secs(6), secs(1))
 }
@@ -26,6 +26,7 @@ fn assert_step_survives(step: Strategy) {
     });
 }
 
+/// `crate::swarm::run` runs the algorithm of `Strategy::Rounds`, with a random interval between gossip rounds.
 #[test]
 fn rounds_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);

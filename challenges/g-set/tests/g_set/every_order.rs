@@ -1,4 +1,5 @@
-//! Exhaustive search: explores every schedule (possible order) of a few events in a small cluster.
+//! Tests a small cluster by exhaustive search. The search tries every *schedule*, that is, every order in which the
+//! events can occur.
 
 use dissemination::Windows;
 use eddy_bench::simulation::Load;
@@ -7,11 +8,13 @@ use eddy_bench::workload;
 use g_set::{GSet, ROUND};
 use glomers::Context;
 
-/// At the end of each schedule, the cluster is left to converge. Every node must then return both elements.
+/// Two clients add one element each. After each schedule, the cluster gets time to converge. A read on any node must
+/// then return both elements.
 #[test]
 fn elements_reach_every_node_in_every_schedule() {
+    // The scope limits the search. Here, a schedule may contain at most one timeout.
     let scope = Scope::new().timeouts(1);
-    // `or_in_sim` enlarges the scope only in long test runs, such as `make sim`.
+    // Long test runs (`make sim`) allow two timeouts. `or_in_sim` has no effect in ordinary test runs.
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
         let make_node = |cx: &Context| GSet::new(cx, Windows::every(ROUND));

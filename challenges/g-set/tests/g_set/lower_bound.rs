@@ -1,8 +1,8 @@
 //! Computes the earliest time at which an element can reach all nodes, given the partitions of a run.
 //!
-//! A partition delays elements by an amount that no implementation can reduce. An element's latency is therefore the
-//! sum of this lower bound and the delay that the implementation adds. This module computes the lower bound from the
-//! history, by assuming that every node continuously sends everything to every other node.
+//! No implementation can deliver an element across a partition before the partition heals. Partitions therefore set a
+//! lower bound on an element's latency, and any further delay is due to the implementation. This module computes the
+//! lower bound from the history. It assumes ideal nodes, which continuously send everything to all other nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,9 +17,11 @@ pub const NODES: usize = 5;
 /// The one-way network latency.
 pub const HOP_LATENCY: Duration = Duration::from_millis(100);
 
-/// Returns three medians over all elements: the stable latency (the time until an element appears in every later read),
-/// its lower bound, and the difference between the two. The difference is computed for each element before the median
-/// is taken. Times are measured from the element's acknowledgement.
+/// Computes three durations for each element, and returns the median of each duration, in this order:
+///
+/// 1. The stable latency: the time from the element's acknowledgement until the last read that missed the element.
+/// 2. The lower bound on that latency.
+/// 3. The amount by which the stable latency exceeds the lower bound.
 pub fn median_latencies(run: &Run) -> [Duration; 3] {
     let partitions = Partitions::from_run(run);
     let last_miss_times = last_misses(run);
@@ -61,6 +63,7 @@ fn int_value(value: &Value) -> i64 {
     value.as_int().expect("elements are integers")
 }
 
+/// Returns the invocation and the completion of each successful operation named `f`.
 fn successful_ops<'a>(
     run: &'a Run,
     f: &'a str,
@@ -70,7 +73,7 @@ fn successful_ops<'a>(
     pairs.filter(|(_, completion)| completion.kind == Kind::Ok)
 }
 
-/// Returns, for each element, the invocation time of the last read that did not contain it.
+/// Maps each element to the invocation time of the last read that missed the element.
 fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
     let adds = successful_ops(run, "add").map(|(_, ack)| int_value(&ack.value));
     let mut pending_elements: BTreeSet<i64> = adds.collect();
@@ -87,8 +90,8 @@ fn last_misses(run: &Run) -> BTreeMap<i64, Duration> {
     misses
 }
 
-/// The partitions of a run. Each entry has a start time and the `(receiver, sender)` pairs that are blocked until
-/// the next entry.
+/// The phases of a run's network, in chronological order. Each phase has a start time and a set of blocked links, given
+/// as `(receiver, sender)` pairs. A phase ends when the next phase starts.
 struct Partitions(Vec<(Duration, BTreeSet<(usize, usize)>)>);
 
 impl Partitions {
@@ -106,7 +109,7 @@ impl Partitions {
         Self(partitions)
     }
 
-    /// Returns the earliest time at or after `time` when the link from `sender` to `receiver` is open.
+    /// Returns the first moment at which the link from `sender` to `receiver` is open, searching forward from `time`.
     fn next_open_time(&self, sender: usize, receiver: usize, time: Duration) -> Duration {
         let ends = self.0.iter().skip(1).map(|(start, _)| *start);
         let phases = self.0.iter().zip(ends.chain([Duration::MAX]));
@@ -119,7 +122,8 @@ impl Partitions {
         time.max(*start)
     }
 
-    /// Returns the earliest time at which every node can have an element that node `origin` added at `added_at`.
+    /// Returns the earliest time at which an element can have reached every node. The element was added on node
+    /// `origin` at time `added_at`.
     fn earliest_full_delivery(&self, origin: usize, added_at: Duration) -> Duration {
         let mut arrival_times = [Duration::MAX; NODES];
         arrival_times[origin] = added_at;
@@ -139,8 +143,8 @@ impl Partitions {
     }
 }
 
-/// Parses a partition into `(receiver, sender)` pairs. In `[:isolated {"n1" #{"n2"}}]`, `n1` receives nothing from
-/// `n2`.
+/// Returns the links that a partition blocks, as `(receiver, sender)` pairs. For example, `[:isolated {"n1" #{"n2"}}]`
+/// means that `n1` receives nothing from `n2`. Returns `None` if `value` does not have this form.
 fn parse_blocked_links(value: &Value) -> Option<BTreeSet<(usize, usize)>> {
     let [_, Value::Map(senders_by_receiver)] = value.as_seq()? else {
         return None;

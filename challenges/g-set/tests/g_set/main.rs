@@ -29,7 +29,7 @@ use g_set::{GSet, ROUND};
 use glomers::Context;
 use lower_bound::{HOP_LATENCY, NODES, elements, median_latencies, node_of};
 
-/// Creates a five-node cluster with a network latency of 100 ms.
+/// Creates a five-node cluster with a network latency of 100 ms. The nodes gossip their new elements once per `ROUND`.
 fn cluster(seed: Seed) -> Simulation {
     Simulation::new(seed)
         .nodes(NODES, |cx: &Context| GSet::new(cx, Windows::every(ROUND)))
@@ -63,7 +63,8 @@ fn fault_free_run_meets_latency_and_message_targets() {
     });
 }
 
-/// Under Maelstrom's partitions, the median latency is within a second of the lower bound that the network imposes.
+/// No algorithm can deliver an element across a partition, so the partitions put a lower bound on each element's
+/// latency. The *added latency* is the actual latency minus that bound. Its median must be less than a second.
 #[test]
 fn partitioned_run_meets_latency_and_message_targets() {
     for_each_seed(|seed| {
@@ -83,8 +84,8 @@ fn partitioned_run_meets_latency_and_message_targets() {
     });
 }
 
-/// In a ring partition, every node can reach only two neighbors. Elements must be relayed along the ring instead of
-/// through the hub, the one node that normally relays all of them.
+/// Normally, one node (the hub) relays all elements. In a ring partition, each node can reach only its two neighbors,
+/// so the nodes must relay the elements along the ring instead.
 #[test]
 fn ring_partition_keeps_median_latency_under_one_second() {
     for_each_seed(|seed| {
@@ -143,7 +144,7 @@ fn paused_node_catches_up() {
     });
 }
 
-/// Returns the node and time of each kill in a run.
+/// Returns the node index and the time of each kill in a run.
 fn kills(run: &Run) -> Vec<(usize, Duration)> {
     let killed_names = |op: &Operation| match &op.value {
         Value::Map(nodes) => nodes.keys().cloned().collect(),
@@ -160,8 +161,8 @@ fn kills(run: &Run) -> Vec<(usize, Duration)> {
         .collect()
 }
 
-/// A killed node loses the elements that it has acknowledged but not yet sent. Those elements are at most one `ROUND`
-/// old, which is the interval at which nodes send their new elements.
+/// A killed node loses the elements that it has acknowledged but not yet sent to its peers. A node sends its new
+/// elements once per `ROUND`, so only the elements of the last round are at risk.
 #[test]
 fn kill_loses_only_elements_from_the_last_round() {
     for_each_seed(|seed| {
@@ -173,6 +174,7 @@ fn kill_loses_only_elements_from_the_last_round() {
             panic!("exactly one node must be killed once");
         };
         let element = |op: &Operation| op.value.as_int().expect("elements are integers");
+        // An add is at risk if the killed node acknowledged it within one round (plus a 50 ms margin) before the kill.
         let is_at_risk = |op: &Operation| {
             node_of(op) == killed_node
                 && op.time <= kill_time
@@ -191,6 +193,7 @@ fn kill_loses_only_elements_from_the_last_round() {
             .clients()
             .filter(is_ok)
             .filter(|op| op.f == "read");
+        // The run ends with one final read per node.
         for read in reads.rev().take(NODES) {
             let elements_read = elements(read);
             let lost_elements: Vec<&i64> = required_elements.difference(&elements_read).collect();

@@ -4,6 +4,7 @@ use std::process::Command;
 
 use eddy_bench::time_limit;
 
+/// `--policy` is an alias of `--strategy`, and `--round-ms` is an alias of `--round`.
 #[test]
 fn option_aliases_are_accepted() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_g-set"));

@@ -1,4 +1,4 @@
-//! Tests that each step of the lesson succeeds and fails as the lesson describes.
+//! Tests that each *step* (one of the implementations that the lesson presents) behaves as the lesson describes.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{Fault, Partition};
@@ -34,7 +34,7 @@ fn only_first_step_loses_elements_in_a_partition() {
     });
 }
 
-/// Returns the length of the longest message between nodes.
+/// Returns the length in bytes of the longest gossip message.
 fn max_message_len(run: &Run) -> usize {
     let table = run.message_table();
     let bodies = table.rows.iter().map(|row| table.body(row));

@@ -1,4 +1,4 @@
-//! Swarm tests, with clusters, networks and faults generated from a seed.
+//! Swarm tests, in which the cluster, the network and the faults are all generated from a seed.
 
 use dissemination::Windows;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
@@ -6,8 +6,10 @@ use eddy_bench::workload;
 use g_set::GSet;
 use glomers::prelude::*;
 
-/// Returns a swarm (a generator of random test configurations) with all faults except crashes. A crash would lose the
-/// elements that the node has not replicated yet.
+/// Returns a swarm (a generator of random test configurations) that injects every kind of fault except kills. A killed
+/// node would lose the elements that it has not replicated yet.
+///
+/// Each run lasts 20 s, and the last 5 s are free of faults.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::GSet)
         .nodes(1..=9)
@@ -16,7 +18,7 @@ pub fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
-/// Runs the hardened solution in the given configuration, with a random interval between gossip rounds.
+/// Runs `GSet` nodes in the given configuration. The interval between their gossip rounds is chosen at random.
 pub fn run(config: &Configuration) -> Run {
     let windows = Windows::every(ms(config.rng().random_range(1..1000)));
     config

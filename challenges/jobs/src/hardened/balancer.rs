@@ -1,6 +1,8 @@
-//! The balancer. It tracks a node's jobs and peers, and runs scheduling passes. In each pass, the policy chooses
-//! workers for the waiting jobs. Every node is also a worker, with a fixed number of *slots* that each run one job at a
-//! time.
+//! The load balancer that runs on each node. It tracks the node's jobs and peers.
+//!
+//! Every node is also a *worker*, with a fixed number of *slots*. Each slot runs one job at a time. A job from a client
+//! waits in the balancer until a *scheduling pass* assigns it to a worker. In each pass, the balancer asks its `Policy`
+//! (the load-balancing strategy) where to send each waiting job.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -23,12 +25,13 @@ const MAX_PASS_INTERVAL: Duration = Duration::from_millis(10);
 /// The assignment of a waiting job to a node.
 pub(crate) struct Assignment {
     pub job: Job,
-    /// The node that gets the job, which may be this node.
+    /// The index of the node that gets the job, which may be this node's own index.
     pub node: usize,
+    /// How that node must handle the job.
     pub mode: Mode,
 }
 
-/// The state of a node.
+/// One node's load balancer, together with the node's own worker.
 pub struct Balancer {
     pub(crate) cx: Context,
     /// This node's index in the list of nodes.
@@ -36,15 +39,16 @@ pub struct Balancer {
     /// A random number that changes whenever this node restarts.
     incarnation: u64,
     pub(crate) worker: Worker,
-    /// The state of every node, indexed by its position in the list of nodes. The entry for this node tracks only
-    /// outstanding jobs and response times.
+    /// What this node knows about each node, by node index. This node's own entry tracks only response times and the
+    /// number of unfinished jobs that it assigned to itself.
     pub(crate) peers: RefCell<Vec<Peer>>,
     /// The jobs that this node has accepted and not completed yet.
     pub(crate) intake: RefCell<Intake>,
     policy: RefCell<Box<dyn Policy>>,
-    /// A decaying count of the jobs that clients have sent to this node.
+    /// The number of jobs that clients have recently sent to this node. The count decays exponentially over time.
     arrivals: RefCell<DecayingCount>,
-    /// For each sender, its incarnation and the highest request number received from it.
+    /// For each peer, by node index: the peer's incarnation, and the highest sequence number among the `run` requests
+    /// from that incarnation. The incarnation is `None` until the peer's first load report is recorded.
     last_received: RefCell<BTreeMap<usize, (Option<u64>, u64)>>,
     /// The time of the next scheduling pass, or `None` if no pass is needed.
     next_pass_at: Cell<Option<Instant>>,
@@ -52,14 +56,14 @@ pub struct Balancer {
 }
 
 impl Balancer {
-    /// Creates a node without jobs.
+    /// Creates a balancer that has no jobs yet.
     pub fn new(cx: &Context, policy: Box<dyn Policy>) -> Self {
         let own_index = cx.nodes().iter().position(|node| **node == *cx.id());
         let peers = cx.nodes().iter().map(|_| Peer::default()).collect();
         Self {
             cx: cx.clone(),
             own_index: own_index.expect("a node is in the list"),
-            // Keep only 52 bits, because JSON numbers are exact only up to 53 bits.
+            // Keep only 52 bits, so that the value fits in a JSON number without rounding.
             incarnation: cx.rng().random::<u64>() >> 12,
             worker: Worker::default(),
             peers: RefCell::new(peers),
@@ -84,8 +88,8 @@ impl Balancer {
         self.request_pass();
     }
 
-    /// Accepts a job with `units` units of work from a client. Returns a channel that yields the worker that ran the
-    /// job.
+    /// Accepts a client's job, whose amount of work is `units`. When the job has run, the returned channel yields the
+    /// index of the worker that ran it.
     pub fn submit(self: &Rc<Self>, id: &JobId, units: u64) -> oneshot::Receiver<WorkerIndex> {
         self.arrivals.borrow_mut().add(Instant::now());
         let receiver = self.intake.borrow_mut().accept_job(id, units, None);
@@ -93,16 +97,19 @@ impl Balancer {
         receiver
     }
 
-    /// Accepts a job from another node. With `Mode::Anywhere`, this node chooses a worker for the job. Otherwise it
-    /// runs the job itself. Completes when the job has run or has been refused.
+    /// Accepts a job from the node with index `from`, and waits until the job has run or has been refused. If the
+    /// request's mode is `Mode::Anywhere`, this node may assign the job to any worker. Otherwise it runs the job
+    /// itself.
     pub async fn handle_run_request(self: &Rc<Self>, from: usize, run: Run) -> Outcome {
         let arrived_at = Instant::now();
         self.record_report(from, &run.report, Some(run.number));
+        // The outcome to return if the sender withdraws (cancels) this attempt to run the job.
         let withdrawn_outcome = Outcome::Refused { withdrawn: true };
         let worker = if run.mode == Mode::Anywhere {
             if self.worker.is_canceled(&run.job, run.attempt) {
                 return withdrawn_outcome;
             }
+            // This node may try several workers. `turn` numbers those tries, starting at 1.
             let attempt = Attempt {
                 turn: 1,
                 ..run.attempt
@@ -131,19 +138,19 @@ impl Balancer {
         })
     }
 
-    /// Returns every job that this node has run, with its number of executions.
+    /// Returns every job that this node has run, and how many times each job ran.
     pub fn executed_jobs(&self) -> Vec<(JobId, u64)> {
         self.worker.executed_jobs()
     }
 
-    /// Builds a reply to another node.
+    /// Builds the reply to a request from another node. The reply includes this node's load report.
     pub fn build_answer(&self, requester: usize, outcome: Outcome) -> Answer {
         let report = self.load_report_for(requester);
         Answer { outcome, report }
     }
 
-    /// Records another node's load report. If the report arrived in a `run` request, `number` is the sequence number of
-    /// that request.
+    /// Records another node's load report. `request_number` is the sequence number of the `run` request that carried
+    /// the report, or `None` if another kind of message carried it.
     pub fn record_report(self: &Rc<Self>, from: usize, report: &Report, number: Option<u64>) {
         let incarnation = Some(report.incarnation);
         let last_received = &mut *self.last_received.borrow_mut();
@@ -156,7 +163,7 @@ impl Balancer {
         self.request_pass();
     }
 
-    /// Returns a report of this node's load, to be sent to the node at index `position`.
+    /// Returns a report of this node's load, addressed to the node with index `recipient`.
     pub(crate) fn load_report_for(&self, position: usize) -> Report {
         let now = Instant::now();
         let free_at = self.worker.free_at(now).into_iter();
@@ -165,6 +172,8 @@ impl Balancer {
             capacity: self.worker.capacity(),
             free_in_us: free_at.map(|at| (at - now).as_micros() as u64).collect(),
             jobs: self.worker.job_count(),
+            // The sequence number of the latest `run` request from `recipient`. It tells that node which of its jobs
+            // are already counted in this report.
             seen: self
                 .last_received
                 .borrow()
@@ -198,6 +207,7 @@ impl Balancer {
         let mut workers = self.candidates(now);
         let mut jobs = std::mem::take(self.intake.borrow_mut().waiting_jobs_mut());
         let policy = &mut **self.policy.borrow_mut();
+        // Handle the job with the earliest deadline first.
         jobs.sort_by_cached_key(|job| (policy.due(job), job.arrived_at));
         let dispatcher = self.dispatcher(now);
         let (mut still_waiting, mut assignments) = (Vec::new(), Vec::new());
@@ -219,6 +229,7 @@ impl Balancer {
                     let mode = policy.mode();
                     assignments.push(Assignment { job, node, mode });
                 }
+                // The job keeps waiting here, but no other job may take the worker's next free slot.
                 Choice::Later(node) => {
                     update_worker(&mut workers, node, |worker| {
                         worker.reserve_slot(now, job.units)
@@ -226,6 +237,7 @@ impl Balancer {
                     still_waiting.push(job);
                 }
                 Choice::Wait => still_waiting.push(job),
+                // Forward the job to another node, which will choose the worker.
                 Choice::Pass(node) => {
                     let mode = Mode::Anywhere;
                     assignments.push(Assignment { job, node, mode });
@@ -241,6 +253,7 @@ impl Balancer {
             .borrow_mut()
             .waiting_jobs_mut()
             .append(&mut still_waiting);
+        // Report this node's state to the test harness, which displays it.
         self.cx.show(|| {
             let (running, queued) = self.worker.running_and_queued();
             let waiting = self.intake.borrow_mut().waiting_jobs_mut().len();
@@ -249,8 +262,9 @@ impl Balancer {
         assignments
     }
 
-    /// Returns the time of the next scheduling pass. This is the next moment at which a job would have to be sent to
-    /// arrive just as a slot becomes free. The wait is capped at `MAX_PASS_INTERVAL`.
+    /// Returns the time of the next scheduling pass, which is at most `MAX_PASS_INTERVAL` from now. A job should reach
+    /// a worker just before a slot becomes free. The job must therefore be sent one network delay, plus the margin
+    /// `ARRIVE_EARLY`, ahead of that time. The next pass is due at the earliest such send time.
     fn next_pass_time(&self, now: Instant) -> Instant {
         let workers = self.candidates(now);
         let send_times = workers.iter().flat_map(|worker| {
@@ -264,7 +278,7 @@ impl Balancer {
         })
     }
 
-    /// Returns the workers that are eligible for a job.
+    /// Returns the workers that can currently be given a job.
     pub(crate) fn candidates(&self, now: Instant) -> Vec<Candidate> {
         let peers = self.peers.borrow();
         let workers = peers.iter().enumerate();
@@ -287,15 +301,16 @@ impl Balancer {
         workers.collect()
     }
 
-    /// Returns whether a worker is healthy enough to get another job. This node always is.
+    /// Returns whether a worker is healthy enough to get another job. This node's own worker is always usable.
     fn is_usable(&self, worker: &Candidate) -> bool {
         let peer = &self.peers.borrow()[worker.position];
         worker.position == self.own_index || peer.health.is_usable(worker.outstanding)
     }
 
-    /// Returns the dispatcher: the peer that has recently sent this node the most jobs, and to which a policy may
-    /// forward jobs. A peer qualifies only if it is usable and has sent this node more jobs than the clients have.
-    /// Returns `None` if no peer qualifies.
+    /// Returns the index of the *dispatcher*, the peer to which the policy may forward jobs.
+    ///
+    /// The dispatcher is the usable peer that has recently sent this node the most jobs. That peer must also have sent
+    /// this node more jobs than the clients have. Returns `None` if no peer qualifies.
     fn dispatcher(&self, now: Instant) -> Option<usize> {
         let peers = self.peers.borrow();
         let own_arrivals = self.arrivals.borrow().count(now);

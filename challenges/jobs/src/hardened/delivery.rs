@@ -1,5 +1,10 @@
-//! Sends jobs to workers. Each time a job is sent counts as an *attempt*. An attempt ends when the job has run, when
-//! the job is certain not to run on that worker, or when the worker is unreachable.
+//! Sends jobs to workers.
+//!
+//! An *attempt* is one try at running a job on a particular node. The attempt ends when the job has run, when it is
+//! certain that the job will not run there, or when the node is unreachable.
+//!
+//! Instead of choosing a worker itself, a node can *forward* a job to a *dispatcher*, another node that then chooses
+//! the worker. A forwarded job is sent with `Mode::Anywhere`.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -14,12 +19,11 @@ use crate::hardened::polling::{AttemptResult, OVERDUE_AFTER, poll_job_status};
 use crate::hardened::worker::{JobStatus, Refusal};
 use crate::steps::Job;
 
-/// The interval between status queries for a job that was forwarded to a dispatcher, which is a node that chooses the
-/// worker on this node's behalf.
+/// The interval between status queries for a forwarded job.
 const FORWARDED_QUERY_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The timeout of a `run` request. It is effectively infinite, because [`poll_job_status`] decides when to give up on
-/// a call.
+/// The timeout of a `run` request, which asks another node to run a job. The timeout is effectively infinite, because
+/// [`poll_job_status`] decides when to give up on the request.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3600);
 
 impl Refusal {
@@ -30,7 +34,8 @@ impl Refusal {
     }
 }
 
-/// Sends jobs to the workers that the policy chooses. Never returns.
+/// Performs one *scheduling pass* after another, and never returns. In each pass, the load-balancing policy assigns
+/// waiting jobs to nodes, and this function sends the jobs to those nodes.
 pub async fn run(balancer: &Rc<Balancer>) {
     loop {
         balancer.wait_for_next_pass().await;
@@ -91,9 +96,11 @@ fn dispatch(balancer: &Rc<Balancer>, assignment: Assignment) {
     });
 }
 
-/// Returns the highest possible attempt in the same round. Attempts are ordered by `round`, which counts the retries of
-/// the job's first node, and then by `turn`, which counts a dispatcher's retries. Canceling an attempt also cancels all
-/// earlier ones, so canceling the returned attempt covers all of the dispatcher's retries.
+/// Returns the highest possible attempt with the same `round` as `attempt`.
+///
+/// Attempts are ordered by `round` and then by `turn`. `round` counts the retries by the node that received the job
+/// from the client, and `turn` counts the dispatcher's tries. Canceling an attempt also cancels all earlier attempts,
+/// so canceling the returned attempt cancels all of the dispatcher's tries in this round.
 fn last_attempt_in_round(attempt: Attempt) -> Attempt {
     Attempt {
         turn: u32::MAX,
@@ -117,8 +124,8 @@ fn run_locally(balancer: &Rc<Balancer>, job: Job, attempt: Attempt) {
         .worker
         .accept_job(&job.id, job.units, attempt, Mode::Queue);
     let Ok(receiver) = acceptance else {
-        // The attempt was canceled. Only the node that forwarded the job to this node can have done that, and that node
-        // is now responsible for the job.
+        // The attempt was canceled. That happens only if another node forwarded the job to this node and has since
+        // taken it back, so this node is no longer responsible for the job.
         balancer.intake.borrow_mut().remove_job(&job.id);
         return;
     };
@@ -165,17 +172,17 @@ impl Balancer {
             }
         }
         if attempt_result == Some(AttemptResult::Busy) {
-            // A worker refuses immediately, so the elapsed time is one round trip. Record that time to correct the
-            // latency estimate. If the estimate is too high, this node sends jobs too early and they are refused.
-            // Without measuring refusals, such an estimate would never be corrected.
+            // A busy worker refuses immediately, so the elapsed time is one round trip. Use it to correct the latency
+            // estimate. If the estimate is too high, this node sends jobs before their slots are free, and the worker
+            // refuses them. The refusals are then the only measurements that can correct the estimate.
             self.peers.borrow_mut()[from].record_round_trip(now - sent_at);
         }
         self.record_report(from, &report, None);
         attempt_result.unwrap_or(AttemptResult::Absent)
     }
 
-    /// Acts on the result of an attempt at node `target`: completes the job, puts it back in the queue, or drops it if
-    /// the node that forwarded it has taken it back.
+    /// Acts on the result of an attempt at node `target`. Completes the job if it has run, and drops the job if the
+    /// forwarding node has taken it back. Otherwise, puts the job back in the queue.
     async fn apply_attempt_result(
         self: &Rc<Self>,
         job: Job,
@@ -186,6 +193,7 @@ impl Balancer {
     ) {
         match attempt_result {
             AttemptResult::Ran(worker) => self.intake.borrow_mut().complete_job(&job.id, worker),
+            // `is_passed` means that another node forwarded the job to this node.
             AttemptResult::Withdrawn if job.is_passed => {
                 drop(self.intake.borrow_mut().remove_job(&job.id));
             }
@@ -197,9 +205,10 @@ impl Balancer {
         }
     }
 
-    /// Searches all other nodes for a job that was forwarded to the dispatcher `unreachable_node`, which may have
-    /// assigned the job to any of them. Cancels the attempt on each node that does not have the job. Returns the worker
-    /// that ran the job, or `None` if the job was not found.
+    /// Finds out whether a forwarded job has run, after its dispatcher (`unreachable_node`) failed to report a result.
+    /// The dispatcher may have assigned the job to any node, so this function checks all the other nodes. It cancels
+    /// the attempt on each node that does not have the job. Returns the worker that ran the job, or `None` if the job
+    /// was not found.
     async fn locate_job(
         self: &Rc<Self>,
         job: &Job,
@@ -210,6 +219,8 @@ impl Balancer {
         match self.worker.status(&job.id) {
             JobStatus::Absent => self.worker.cancel_attempt(&job.id, attempt),
             JobStatus::Ran | JobStatus::Held(_) => {
+                // The local worker already has the job. Accepting the job again does not rerun it, but returns a
+                // channel that signals its completion.
                 let acceptance = self
                     .worker
                     .accept_job(&job.id, job.units, attempt, Mode::Queue);
@@ -232,7 +243,8 @@ impl Balancer {
         None
     }
 
-    /// Answers a status query about a job.
+    /// Answers a status query about a job. A job is reported as `Held` if it is queued or running. If this node does
+    /// not have the job, it cancels the attempt, so that a delayed request cannot start the job.
     pub fn handle_status_query(self: &Rc<Self>, from: usize, query: &StatusQuery) -> Outcome {
         self.record_report(from, &query.report, None);
         let now = Instant::now();

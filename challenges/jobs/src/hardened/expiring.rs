@@ -1,5 +1,4 @@
-//! A map with expiring entries. A node needs to remember a finished job only as long as messages about the job can
-//! still arrive.
+//! A map whose entries expire. A node can forget a finished job once no more messages about the job can arrive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,13 +7,14 @@ use tokio::time::Instant;
 
 use crate::hardened::message::JobId;
 
-/// How long a node remembers that a job has finished, or that an attempt to run it was canceled. If a request to run
-/// the job is delayed beyond this time, the job can run twice. Increasing the retention costs memory.
+/// How long a node remembers a finished job or a canceled attempt to run a job. If a request to run the job is delayed
+/// for longer than this, the job can run twice. A longer retention costs more memory.
 const RETENTION: Duration = Duration::from_secs(300);
 
-/// A value for each job, kept for at least [`RETENTION`] after it was inserted.
+/// A map from jobs to values. Each value is kept for at least [`RETENTION`] after its insertion.
 #[derive(Default)]
 pub struct ExpiringMap<V> {
+    /// The value and the expiry time for each job.
     values: BTreeMap<JobId, (V, Instant)>,
     /// The keys of `values`, sorted by expiry time.
     expiries: BTreeSet<(Instant, JobId)>,
@@ -52,6 +52,7 @@ mod tests {
             let now = start + RETENTION / 10 * number;
             jobs.insert(&format!("j{number}").into(), number, now);
         }
+        // Insertions are a tenth of `RETENTION` apart, so the last entry and the ten before it remain.
         assert_eq!((jobs.values.len(), jobs.expiries.len()), (11, 11));
         assert_eq!(jobs.get(&"j988".into()), None);
         assert_eq!(jobs.get(&"j989".into()), Some(989));

@@ -4,17 +4,19 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A worker that misses this many replies in a row is suspected of having crashed, and gets no more jobs.
+/// A worker that fails to reply to this many requests in a row is suspected of having crashed. It gets no jobs while it
+/// is suspected.
 pub const MAX_MISSED_REPLIES: u32 = 2;
 
-/// The interval between probes of a suspected worker. Probes are sent only when a new job arrives.
+/// The minimum interval between probes, which test whether a suspected worker is alive. A node sends probes only when a
+/// new job arrives, so the actual interval can be longer.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The *window* of a worker is its limit on outstanding jobs, which are jobs that await its reply. This is the window
-/// of a suspected worker that has just recovered. Each reply raises the window by one.
+/// The window that a worker gets when it stops being suspected. A worker's *window* is the maximum number of jobs that
+/// may be outstanding (sent to the worker, but not yet answered). Each reply raises the window by one.
 const RECOVERY_WINDOW: usize = 1;
 
-/// The largest window, and the window of a worker that was never suspected. It is high enough never to matter in
+/// The largest possible window, which is also a worker's initial window. It is so high that it never matters in
 /// practice.
 const MAX_WINDOW: usize = 1024;
 
@@ -22,7 +24,8 @@ const MAX_WINDOW: usize = 1024;
 #[derive(Debug)]
 pub struct Health {
     missed_replies: u32,
-    /// The number of jobs whose reply is overdue and that this node is currently querying the worker about.
+    /// The number of jobs whose reply is overdue. A job counts for as long as this node queries the worker about its
+    /// status.
     overdue_jobs: u32,
     /// The maximum number of outstanding jobs.
     window: usize,
@@ -41,7 +44,7 @@ impl Default for Health {
 }
 
 impl Health {
-    /// Returns whether the worker may get another job.
+    /// Returns whether the worker may get another job, given that it already has `outstanding` unanswered jobs.
     pub fn is_usable(&self, outstanding: usize) -> bool {
         !self.is_suspected() && self.overdue_jobs == 0 && outstanding < self.window
     }
@@ -69,7 +72,7 @@ impl Health {
         self.missed_replies += 1;
     }
 
-    /// Records that a status query about an overdue job has started (`true`) or ended (`false`).
+    /// Counts one more overdue job if `is_overdue` is true, and one fewer if it is false.
     pub fn set_overdue(&mut self, is_overdue: bool) {
         if is_overdue {
             self.overdue_jobs += 1;
@@ -78,7 +81,8 @@ impl Health {
         }
     }
 
-    /// Returns whether a probe is due. If so, schedules the next probe, and the caller must send the current one.
+    /// Returns whether a probe is due. If so, the caller must send the probe, and no further probe is due for
+    /// `PROBE_INTERVAL`.
     pub fn try_start_probe(&mut self, now: Instant) -> bool {
         let is_due = self.next_probe_at.is_none_or(|at| at <= now);
         if is_due {

@@ -1,5 +1,6 @@
-//! Tracks the jobs that a node has accepted from clients or other nodes. The node is responsible for completing these
-//! jobs.
+//! Tracks the jobs that this node has accepted. A job comes directly from a client, or is forwarded by another node.
+//! This node assigns each job to a *worker*, the node that runs the job. This node remains responsible until the job
+//! completes.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +15,10 @@ use crate::steps::Job;
 struct OpenJob {
     /// The current attempt to run the job. Each retry is a new attempt.
     attempt: Attempt,
-    /// Whether another node forwarded the job.
+    /// Whether another node forwarded the job to this node.
     is_forwarded: bool,
-    /// Channels that are notified of the worker that ran the job. They are dropped if another node takes over the
-    /// job.
+    /// Each caller that waits for the job has one channel here. When the job completes, each channel receives the
+    /// worker's index. If another node takes over the job, the channels are dropped.
     waiters: Vec<oneshot::Sender<WorkerIndex>>,
 }
 
@@ -28,16 +29,18 @@ pub type WorkerIndex = usize;
 #[derive(Default)]
 pub struct Intake {
     open_jobs: BTreeMap<JobId, OpenJob>,
-    /// Recently completed jobs and their workers.
+    /// The worker that ran each recently completed job.
     completed_jobs: ExpiringMap<WorkerIndex>,
-    /// Jobs that are not assigned to a worker.
+    /// The open jobs that are not assigned to a worker.
     waiting_jobs: Vec<Job>,
 }
 
 impl Intake {
-    /// Accepts a job, and returns a channel that yields the worker that ran it. A job that is already open or recently
-    /// completed is not queued again. `forwarded_attempt` is the attempt of the node that forwarded the job, or `None`
-    /// if the job is from a client.
+    /// Accepts a job, and returns a channel that yields the worker's index once the job has run. The job is not queued
+    /// again if it is already open or has recently completed.
+    ///
+    /// If another node forwarded the job, `forwarded_attempt` identifies that node's attempt. It is `None` if the job
+    /// came directly from a client.
     pub fn accept_job(
         &mut self,
         id: &JobId,
@@ -88,7 +91,8 @@ impl Intake {
             .is_some_and(|open_job| open_job.is_forwarded)
     }
 
-    /// Drops a forwarded job at its sender's request, unless the job is already assigned to a worker.
+    /// Drops a forwarded job because the forwarding node wants it back. Does nothing if the job is already assigned to
+    /// a worker.
     pub fn withdraw_forwarded(&mut self, id: &JobId) {
         let previous_len = self.waiting_jobs.len();
         self.waiting_jobs
@@ -98,7 +102,7 @@ impl Intake {
         }
     }
 
-    /// Returns the node that ran a job, if known.
+    /// Returns the worker that ran a job, or `None` if the job is not among the recently completed jobs.
     pub fn worker_of(&self, id: &JobId) -> Option<WorkerIndex> {
         self.completed_jobs.get(id)
     }
@@ -108,8 +112,8 @@ impl Intake {
         &mut self.waiting_jobs
     }
 
-    /// Puts a job back in the queue as a new attempt. The node that received the job from the client counts its retries
-    /// in `round`. A node to which the job was forwarded counts its retries in `turn`.
+    /// Puts a job back in the queue and starts a new attempt. An `Attempt` has two retry counters. If another node
+    /// forwarded the job (`is_passed` is set), this method increments `turn`. Otherwise it increments `round`.
     pub fn requeue(&mut self, job: Job) {
         if let Some(open_job) = self.open_jobs.get_mut(&job.id) {
             if job.is_passed {
@@ -125,7 +129,7 @@ impl Intake {
     pub fn complete_job(&mut self, id: &JobId, worker: WorkerIndex) {
         self.completed_jobs.insert(id, worker, Instant::now());
         for waiter in self.remove_job(id) {
-            // Ignore the error if the waiter has given up.
+            // Sending fails only if the waiter has given up, which is harmless.
             let _ = waiter.send(worker);
         }
     }

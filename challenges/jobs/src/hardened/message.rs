@@ -1,4 +1,5 @@
-//! The messages between nodes. Each carries a [`Report`] of its sender's load.
+//! The messages that nodes exchange. Every node can act as a *worker*, which runs jobs. Each message carries a
+//! [`Report`] of its sender's load.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The ID of a job.
 pub type JobId = Rc<str>;
 
-/// The speed and the slot count of a worker.
+/// A worker's speed and its number of slots. A slot runs one job at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capacity {
     /// The number of jobs that can run concurrently.
@@ -17,12 +18,12 @@ pub struct Capacity {
     pub ms_per_unit: u64,
 }
 
-/// The longest service time, about 32 years. Longer times are capped because they could overflow an `Instant`, and such
-/// a job never ends in practice anyway.
+/// The upper limit on a job's service time (running time), about 32 years. A longer time could overflow an `Instant`.
+/// The limit makes no practical difference, because no cluster runs that long.
 const MAX_SERVICE_TIME: Duration = Duration::from_secs(1_000_000_000);
 
 impl Capacity {
-    /// Returns the running time of a job with the given number of work units.
+    /// Returns how long this worker takes to run a job with `units` units of work.
     pub(crate) fn service_time(self, units: u64) -> Duration {
         Duration::from_millis(units.saturating_mul(self.ms_per_unit)).min(MAX_SERVICE_TIME)
     }
@@ -33,24 +34,25 @@ impl Capacity {
 pub struct Report {
     /// A number that changes when the node restarts.
     pub incarnation: u64,
-    /// The worker's capacity, or `None` until Eddy, the test harness, has set it.
+    /// The worker's capacity, or `None` if the test harness has not configured the worker yet.
     pub capacity: Option<Capacity>,
-    /// Microseconds until each slot is free, in ascending order, including the time for queued jobs.
+    /// For each slot, the number of microseconds until the slot is free, taking queued jobs into account. The list is
+    /// sorted in ascending order.
     pub free_in_us: Vec<u64>,
     /// The number of running and queued jobs.
     pub jobs: usize,
-    /// The highest [`Run::number`] that the worker has received from the report's recipient. The report does not
-    /// include jobs with higher numbers.
+    /// The highest sequence number ([`Run::number`]) that the worker has received from the recipient of this report.
+    /// The reported load does not yet include the jobs from later requests.
     pub seen: u64,
 }
 
 /// An attempt to run a job. The attempts of one job are ordered by `round` and then by `turn`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Attempt {
-    /// The retry count at the node that received the job from the client.
+    /// The number of retries by the node that received the job from the client.
     pub round: u32,
-    /// The attempt number within one `round`. If the job was forwarded to another node (with `Mode::Anywhere`), that
-    /// node counts its own attempts here, from 1. Otherwise this is 0.
+    /// The attempt number within one `round`. If the job was forwarded with `Mode::Anywhere`, the receiving node
+    /// numbers its own attempts in this field, starting at 1. If the job was not forwarded, the field is 0.
     pub turn: u32,
 }
 
@@ -58,11 +60,11 @@ pub struct Attempt {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
-    /// Runs the job after the jobs that are already queued.
+    /// The receiver adds the job to the end of its queue.
     Queue,
-    /// Runs the job if a slot is free or about to become free, and refuses it otherwise.
+    /// The receiver runs the job if a slot is free or about to become free, and refuses the job otherwise.
     IfFree,
-    /// Accepts the job as if a client had sent it, and chooses a worker for it.
+    /// The receiver chooses a worker for the job, as it does for a job from a client.
     Anywhere,
 }
 
@@ -77,7 +79,7 @@ pub struct Run {
     pub attempt: Attempt,
     /// How the receiver must handle the job.
     pub mode: Mode,
-    /// The sequence number of this request, counted per sender and receiver.
+    /// The sequence number of this request. A sender keeps a separate sequence for each receiver.
     pub number: u64,
     /// The sender's load.
     pub report: Report,
@@ -101,7 +103,8 @@ pub struct StatusQuery {
 #[deprecated(since = "0.2.0", note = "renamed to `StatusQuery`")]
 pub type Ask = StatusQuery;
 
-/// An answer to [`Run`], [`StatusQuery`] or a probe, which is a request that only checks whether a node is alive.
+/// The answer to a [`Run`], a [`StatusQuery`] or a probe. A probe is a request that only checks whether a node is
+/// alive.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Answer {
     /// The status of the job or the node.
@@ -118,17 +121,17 @@ pub enum Outcome {
     Ran {
         /// The node that ran it.
         worker: Rc<str>,
-        /// Microseconds between the arrival of the request and this answer.
+        /// The time from the request's arrival until this answer was sent, in microseconds.
         held_us: u64,
     },
     /// The job is queued or running.
     Held {
-        /// The estimated milliseconds until the job ends.
+        /// The estimated time until the job ends, in milliseconds.
         left_ms: u64,
     },
     /// The attempt has not started and never will.
     Refused {
-        /// `true` if a [`StatusQuery`] has canceled the attempt, and `false` if no slot is free.
+        /// The reason for the refusal: `true` if a [`StatusQuery`] canceled the attempt, or `false` if no slot is free.
         withdrawn: bool,
     },
     /// The node is alive. This is the reply to a probe.

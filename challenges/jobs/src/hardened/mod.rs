@@ -1,5 +1,7 @@
-//! The balancer and the worker. Together they ensure that each job runs once as long as its worker stays reachable,
-//! regardless of the policy that assigns jobs to workers.
+//! The *balancer*, which assigns jobs to workers, and the *worker*, which runs them.
+//!
+//! Together they guarantee that a job runs exactly once, provided that its worker stays reachable. This guarantee holds
+//! under every load-balancing policy.
 
 pub(crate) mod balancer;
 pub(crate) mod delivery;

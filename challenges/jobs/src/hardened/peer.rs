@@ -9,11 +9,11 @@ use crate::hardened::health::Health;
 use crate::hardened::message::{Capacity, Mode, Report};
 use crate::steps::Candidate;
 
-/// The half-life of the exponential decay that is applied to job counts and to peak response times.
+/// The half-life with which job counts and response time estimates decay.
 const HALF_LIFE: Duration = Duration::from_secs(1);
 
-/// The minimum reply timeout. A minimum is needed because a process on a busy machine may not be scheduled for a
-/// while. Above this minimum, the timeout is the mean round trip plus four mean deviations, as in TCP.
+/// The minimum reply timeout. As in TCP, the timeout is normally the mean round-trip time plus four mean deviations. It
+/// needs a minimum because a process on a busy machine may not be scheduled for a while.
 const MIN_REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The round-trip time that is assumed before the first measurement.
@@ -71,26 +71,30 @@ pub struct Peer {
     pub outstanding: usize,
     /// A decaying count of the jobs that the peer has assigned to this node.
     pub received_jobs: DecayingCount,
-    /// A number that changes when the peer restarts. This field and the next three come from the peer's latest report.
+    /// A number that changes when the peer restarts. Like `capacity`, `free_at` and `jobs`, it comes from the peer's
+    /// latest report.
     incarnation: Option<u64>,
     capacity: Option<Capacity>,
     /// The time at which each of the peer's slots will be free. A slot runs one job at a time.
     free_at: Vec<Instant>,
     /// The number of running and queued jobs.
     jobs: usize,
-    /// The highest sequence number that the peer has reported receiving.
+    /// The highest sequence number that the peer has acknowledged in a report. Each job that this node sends to the
+    /// peer gets the next sequence number.
     last_acked_number: u64,
     /// The sequence number of the last job sent to the peer.
     last_sent_number: u64,
-    /// The sequence number and expected end time of each job that was sent to the peer but is not in its latest report.
+    /// The jobs that were sent to the peer but that its latest report does not count yet. Each entry is a job's
+    /// sequence number and expected end time.
     in_flight: VecDeque<(u64, Instant)>,
     round_trip: RoundTripEstimate,
+    /// A moving average of the response times. It jumps to each new peak.
     peak_response_time: Duration,
     last_response_at: Option<Instant>,
 }
 
 impl Peer {
-    /// Returns whether the node has reported its capacity.
+    /// Returns whether the peer has reported its capacity.
     pub fn has_reported_capacity(&self) -> bool {
         self.capacity.is_some()
     }
@@ -110,9 +114,9 @@ impl Peer {
     /// alive.
     pub fn apply_report(&mut self, report: &Report, now: Instant) {
         self.health.record_message();
-        // Sequence numbers start over when this node restarts. If the report acknowledges a number that this node has
-        // not used yet, the number is from before the restart. Ignore that number, or all later reports would look
-        // stale.
+        // `report.seen` is the highest sequence number that the peer has received. Sequence numbers start over when
+        // this node restarts, so a number above `last_sent_number` is from before the restart. Ignore such a number. If
+        // it were stored, all later reports would look outdated.
         let acked_number = if report.seen <= self.last_sent_number {
             report.seen
         } else {
@@ -138,8 +142,8 @@ impl Peer {
         self.in_flight.retain(|&(number, _)| number > acked_number);
     }
 
-    /// Returns this peer as a candidate that a load-balancing policy can choose, or `None` if its capacity is unknown.
-    /// `position` is the peer's index in the list of nodes.
+    /// Describes this peer for a load-balancing policy. Returns `None` if the peer's capacity is unknown. `position` is
+    /// the peer's index in the list of nodes.
     pub fn candidate(&self, position: usize, now: Instant) -> Option<Candidate> {
         let mut candidate = Candidate {
             position,
@@ -156,8 +160,9 @@ impl Peer {
         Some(candidate)
     }
 
-    /// Records that a job is sent, and returns its sequence number. A job sent with `Mode::Anywhere` is not counted
-    /// against the peer's slots, because the peer may pass it on to another worker.
+    /// Records that a job with `units` units of work is being sent to the peer. Returns the job's sequence number. A
+    /// job sent with `Mode::Anywhere` is not counted against the peer's slots, because the peer may pass it on to
+    /// another worker.
     pub fn record_sent_job(&mut self, units: u64, mode: Mode, now: Instant) -> u64 {
         self.last_sent_number += 1;
         self.outstanding += 1;
@@ -171,7 +176,7 @@ impl Peer {
         self.last_sent_number
     }
 
-    /// Records that a job is no longer outstanding.
+    /// Records that the job with this sequence number no longer awaits a reply.
     pub fn remove_outstanding(&mut self, number: u64) {
         self.outstanding -= 1;
         self.in_flight
@@ -192,8 +197,8 @@ impl Peer {
         self.round_trip.record_round_trip(round_trip);
     }
 
-    /// Records a response time. A time above the current average replaces the average at once. A shorter time lowers
-    /// the average gradually.
+    /// Updates the moving average of the response times. If `elapsed` exceeds the average, the average jumps to
+    /// `elapsed`. Otherwise the average falls gradually.
     pub fn record_response_time(&mut self, elapsed: Duration, now: Instant) {
         self.peak_response_time = if elapsed > self.peak_response_time {
             elapsed
@@ -205,8 +210,8 @@ impl Peer {
         self.last_response_at = Some(now);
     }
 
-    /// Returns the peak EWMA of the response times: a moving average that jumps to each new peak. The value decays
-    /// over time, so an unused worker is eventually tried again.
+    /// Returns the moving average of the response times. The average jumps to each new peak (it is a peak EWMA). It
+    /// decays over time, so that an unused worker is eventually tried again.
     pub fn decayed_response_time(&self, now: Instant) -> Duration {
         let age = self.last_response_at.map_or(Duration::ZERO, |at| now - at);
         self.peak_response_time.mul_f64(decay_factor(age))
@@ -230,8 +235,8 @@ mod tests {
         }
     }
 
-    /// After a restart of this node, the peer still acknowledges sequence number 500, which this node used before the
-    /// restart.
+    /// This node has restarted. The peer's stale report acknowledges sequence number 500, which this node used before
+    /// the restart.
     #[test]
     fn stale_report_after_restart_does_not_block_new_reports() {
         let (mut peer, now) = (Peer::default(), Instant::now());

@@ -14,31 +14,31 @@ use crate::hardened::health::MAX_MISSED_REPLIES;
 use crate::hardened::message::{Answer, Attempt, JobId, Outcome, StatusQuery};
 use crate::hardened::peer::Peer;
 
-/// A reply is overdue this long after its expected time.
+/// The grace period for a reply. A job becomes overdue when its reply is late by this much.
 pub(crate) const OVERDUE_AFTER: Duration = Duration::from_millis(50);
 
-/// If a timer fires this late, this process is assumed to have been paused. Replies that were missed during a pause
-/// are not evidence that other nodes have failed.
+/// If a timer is late by more than this duration, we assume that the local process was paused. After such a pause, a
+/// missing reply does not show that the other node has failed.
 const PAUSE_THRESHOLD: Duration = Duration::from_millis(50);
 
 /// The result of an attempt to run a job on another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AttemptResult {
-    /// The job has run on the worker with this index.
+    /// The job has run. The value is the index of the node that ran it.
     Ran(usize),
-    /// No slot was free.
+    /// The node had no free slot for the job.
     Busy,
-    /// The attempt was canceled by the node that first received the job, which had forwarded it to this node.
+    /// The attempt was canceled. Another node had forwarded the job to this node, and has now taken the job back.
     Withdrawn,
-    /// The node did not have the job, and will never start this attempt.
+    /// The queried node did not have the job, and will never start this attempt.
     Absent,
     /// The node does not answer.
     Unreachable,
 }
 
 impl Balancer {
-    /// Converts the outcome in another node's reply to the result of the attempt. Returns `None` if the reply does not
-    /// end the attempt.
+    /// Interprets `outcome`, which comes from another node's reply. Returns the attempt's result, or `None` if the
+    /// reply does not end the attempt.
     pub(crate) fn attempt_result(&self, outcome: &Outcome) -> Option<AttemptResult> {
         match outcome {
             Outcome::Ran { worker, .. } => {
@@ -54,7 +54,8 @@ impl Balancer {
     }
 }
 
-/// A guard that marks a node as having an overdue job. Dropping the guard removes the mark.
+/// A guard that marks a node as having an overdue job. Dropping the guard removes the mark. The `usize` is the node's
+/// index.
 struct OverdueGuard<'a>(&'a Balancer, usize);
 
 impl<'a> OverdueGuard<'a> {
@@ -70,8 +71,8 @@ impl Drop for OverdueGuard<'_> {
     }
 }
 
-/// Queries a node about a job at `query_at`, and repeats the query for as long as the job is queued or running there.
-/// After a timeout, the next query also asks the node to drop the job if the job has not started.
+/// Waits until `query_at`, and then asks `node` for the status of a job. Keeps polling while the job is queued or
+/// running on that node. If a query times out, the next query also asks the node to drop the job if it is still queued.
 pub(crate) async fn poll_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,
@@ -82,8 +83,8 @@ pub(crate) async fn poll_job_status(
     loop {
         sleep_until(query_at).await;
         if Instant::now() > query_at + PAUSE_THRESHOLD {
-            // This process was paused. Postpone the query, because the answer may already have arrived and be waiting
-            // to be read.
+            // This process was paused. Postpone the query, because the job's reply may have arrived during the pause
+            // and still be unread.
             query_at = Instant::now() + PAUSE_THRESHOLD;
             continue;
         }
@@ -91,6 +92,7 @@ pub(crate) async fn poll_job_status(
         let mut timeout_count = 0;
         let time_left = loop {
             match query_job_status(balancer, job, attempt, node, timeout_count > 0).await {
+                // `Held` means that the job is still queued or running.
                 Some(Outcome::Held { left_ms }) => break Duration::from_millis(left_ms),
                 Some(Outcome::Refused { .. }) => return AttemptResult::Absent,
                 Some(outcome) => {
@@ -108,8 +110,11 @@ pub(crate) async fn poll_job_status(
     }
 }
 
-/// Queries a node about a job. With `withdraw`, also asks the node to drop the job if the job is still queued. Returns
-/// `None` on a timeout, but retries if this process was paused during the wait.
+/// Asks `node` for the status of a job. If `withdraw` is true, also asks the node to drop the job if it is still
+/// queued.
+///
+/// Returns `None` if the query times out. A timeout that coincides with a pause of this process does not count, and the
+/// query is sent again.
 async fn query_job_status(
     balancer: &Rc<Balancer>,
     job: &JobId,
@@ -167,8 +172,8 @@ async fn call_peer(
     }
 }
 
-/// Probes peers that are suspected of having crashed or have not reported their capacity. This function is called
-/// only when a job arrives, so an idle cluster sends nothing.
+/// Probes each peer that is suspected of having crashed or has not yet reported its capacity. This function is called
+/// only when a job arrives, so an idle cluster sends no probes.
 pub fn probe_peers(balancer: &Rc<Balancer>) {
     let now = Instant::now();
     let is_due = |peer: &mut Peer| {

@@ -1,7 +1,8 @@
 //! The worker, which runs jobs in a fixed number of slots, queues the rest, and records which jobs have run.
 //!
-//! Each request to run a job belongs to a numbered *attempt*. The sender can cancel an attempt, so that a delayed
-//! request does not start a job that has been sent elsewhere.
+//! Each request to run a job belongs to a numbered *attempt*. The sender *cancels* an attempt before it sends the job
+//! elsewhere, so that a delayed request cannot start the job here too. To *withdraw* a job is to remove it from the
+//! queue.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -13,12 +14,12 @@ use tokio::time::Instant;
 use crate::hardened::expiring::ExpiringMap;
 use crate::hardened::message::{Attempt, Capacity, JobId, Mode};
 
-/// A job sent with `Mode::IfFree` is accepted if a slot becomes free within this time. The tolerance is needed
-/// because the sender's predictions are accurate only to a millisecond.
+/// A job sent with `Mode::IfFree` is accepted if a slot becomes free within this time. The sender predicts when a slot
+/// will be free, and that prediction is accurate only to a millisecond.
 const ARRIVAL_TOLERANCE: Duration = Duration::from_millis(2);
 
-/// The maximum amount by which a job's start time is backdated if the timer for the previous job's end fires late. A
-/// longer delay is not compensated, because it may mean that the process was paused.
+/// If the timer that ends a job fires late, the worker backdates the start of the next job by up to this much. The
+/// worker does not make up for a longer delay, because the process may have been paused.
 const MAX_TIMER_DELAY: Duration = Duration::from_millis(2);
 
 /// The status of a job on this worker.
@@ -37,7 +38,7 @@ pub enum JobStatus {
 pub enum Refusal {
     /// No slot is free.
     Busy,
-    /// The node that made the attempt has canceled it.
+    /// The sender has canceled this attempt.
     Withdrawn,
 }
 
@@ -53,12 +54,13 @@ struct State {
     /// The running jobs, with their end times.
     running: BTreeMap<JobId, Instant>,
     queue: VecDeque<QueuedJob>,
-    /// The time at which each idle slot finished its last job. Slots that never ran a job are not listed.
+    /// For each idle slot, the time at which its last job ended. Slots that have never run a job are not listed.
     freed_at: VecDeque<Instant>,
-    /// Channels that are notified when a job has run, and dropped if the job is withdrawn.
+    /// For each job, one channel per waiting task. A channel receives a message when the job has run, or is dropped if
+    /// the job is withdrawn.
     waiters: BTreeMap<JobId, Vec<oneshot::Sender<()>>>,
-    /// How often each job has run. The workload's `executed` request must list every job, so these entries never
-    /// expire.
+    /// The number of times that each job has run. These entries never expire, because the reply to the workload's
+    /// `executed` request must list every job.
     run_counts: BTreeMap<JobId, u64>,
     /// The latest canceled attempt of each job. That attempt and all earlier attempts must not start.
     canceled_attempts: ExpiringMap<Attempt>,
@@ -67,12 +69,13 @@ struct State {
 /// A job that is waiting for a slot.
 struct QueuedJob {
     job: JobId,
+    /// The size of the job, in units of work.
     units: u64,
     queued_at: Instant,
 }
 
 impl Worker {
-    /// Returns the capacity, or `None` if the test harness has not set it yet.
+    /// Returns the worker's capacity (its slot count and speed), or `None` if the test harness has not set it yet.
     pub fn capacity(&self) -> Option<Capacity> {
         self.capacity.get()
     }
@@ -113,8 +116,8 @@ impl Worker {
         let mut free_at: Vec<Instant> = state.running.values().copied().collect();
         free_at.resize(free_at.len().max(capacity.slots), now);
         free_at.sort_unstable();
-        // After the capacity is reduced, more jobs may be running than there are slots. The first jobs to end then do
-        // not free a slot.
+        // After the capacity is reduced, more jobs may be running than there are slots. The excess jobs must end before
+        // any slot becomes free, so drop the earliest end times.
         free_at.drain(..free_at.len() - capacity.slots);
         for queued in &state.queue {
             free_at[0] = free_at[0].max(now) + capacity.service_time(queued.units);
@@ -123,8 +126,8 @@ impl Worker {
         free_at
     }
 
-    /// Accepts a job. Returns a channel that completes when the job has run, and fails if the job is withdrawn from the
-    /// queue. A job that is already queued, running or finished is not queued again.
+    /// Accepts a job with `units` units of work. The returned channel receives a message when the job has run, or is
+    /// closed if the job is withdrawn. A job that is already queued, running or finished is not queued again.
     ///
     /// # Errors
     ///
@@ -174,8 +177,8 @@ impl Worker {
             .is_some_and(|canceled| attempt <= canceled)
     }
 
-    /// Starts the next queued job if a slot is free. Returns the job and its end time, at which the caller must call
-    /// [`finish_job`](Self::finish_job).
+    /// Starts the next queued job if a slot is free. Returns the job and its end time. The caller must call
+    /// [`finish_job`](Self::finish_job) at that time.
     pub fn start_next_job(&self, now: Instant) -> Option<(JobId, Instant)> {
         let capacity = self.capacity.get()?;
         let state = &mut *self.state.borrow_mut();
@@ -187,7 +190,8 @@ impl Worker {
             units,
             queued_at,
         } = state.queue.pop_front()?;
-        // Tokio's timers fire 1 ms late, so count a slot as free from the scheduled end of its last job.
+        // Tokio's timers fire 1 ms late. To compensate, backdate the start to the time at which the slot's previous job
+        // was scheduled to end.
         let freed_at = state.freed_at.pop_front().unwrap_or(now);
         let earliest = now.checked_sub(MAX_TIMER_DELAY).unwrap_or(now);
         let start = freed_at.max(queued_at).max(earliest).min(now);
@@ -220,12 +224,12 @@ impl Worker {
             return JobStatus::Absent;
         }
         drop(state);
-        // The job is queued. Estimate its end as the time at which all slots are free.
+        // The job is queued. Assume that it ends when the last slot becomes free.
         let now = Instant::now();
         JobStatus::Held(self.free_at(now).last().copied().unwrap_or(now))
     }
 
-    /// Removes a job from the queue if it has not started.
+    /// Removes a job from the queue. Does nothing if the job has already started.
     pub fn withdraw(&self, job: &JobId) {
         let state = &mut *self.state.borrow_mut();
         let is_queued = state.queue.iter().any(|queued| queued.job == *job);

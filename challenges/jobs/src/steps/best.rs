@@ -2,11 +2,10 @@
 //! to run one job at a time.
 //!
 //! - *Late binding*: a waiting job is not assigned to a worker, so no slot idles while jobs queue elsewhere. The node
-//!   uses job sizes to predict when each slot will be free, and times each job to arrive at that moment.
-//! - *One queue*: a node without a free slot forwards its jobs to the dispatcher. The dispatcher is not elected. It
-//!   is simply the node that assigns the most jobs, and therefore has the freshest load information.
-//! - *Short jobs first*: jobs are ordered by deadline. A job's deadline is its arrival time plus [`SLOWDOWN_LIMIT`]
-//!   times its running time.
+//!   uses job sizes to predict when each slot will be free, and sends a job so that it arrives at that moment.
+//! - *One queue*: a node without a free slot forwards its jobs to a *dispatcher* node. The dispatcher is not elected.
+//!   It is simply the node that assigns the most jobs, and therefore has the freshest load information.
+//! - *Short jobs first*: jobs are ordered by deadline, where `deadline = arrival_time + SLOWDOWN_LIMIT * running_time`.
 //! - *Room for short jobs*: a job cannot be interrupted, so long jobs may occupy only [`LONG_JOB_SHARE`] of the slots.
 
 use std::time::Duration;
@@ -17,17 +16,18 @@ use tokio::time::Instant;
 use super::{ARRIVE_EARLY, Candidate, Choice, Job, Policy, Situation};
 use crate::hardened::message::Mode;
 
-/// A job's deadline is its arrival time plus this multiple of its running time. The value was tuned at 70% and 90%
-/// load. With a value of 4, long jobs delay short ones as soon as the cluster is overloaded. With an infinite value,
-/// the order is shortest job first, and long jobs starve during an overload.
+/// The time from a job's arrival to its deadline, as a multiple of the job's running time.
+///
+/// The value was tuned at 70% and 90% load. If it is as low as 4, long jobs delay short ones as soon as the cluster is
+/// overloaded. If it is infinite, the shortest job always goes first, and long jobs starve in an overloaded cluster.
 const SLOWDOWN_LIMIT: u32 = 32;
 
-/// A job counts as long if it has more than this many units of work. Long jobs account for about one in forty jobs, and
-/// for a quarter of the work.
+/// A job counts as long if it has more than this many units of work. About one job in forty is long, but long jobs make
+/// up a quarter of the total work.
 const LONG_JOB_UNITS: u64 = 10;
 
-/// The share of slots that long jobs may occupy. With a higher value, short jobs find all slots busy. With a value
-/// below the long jobs' share of the work, the backlog of long jobs grows without bound.
+/// The fraction of all slots that long jobs may occupy. If it is too high, short jobs find all slots busy. If it is
+/// lower than the long jobs' share of the work (a quarter), the backlog of long jobs grows without bound.
 const LONG_JOB_SHARE: f64 = 0.4;
 
 /// Orders jobs by their deadlines and sends each job when a slot is free.
@@ -49,6 +49,7 @@ impl Policy for Best {
             .expect("there is a worker");
         let is_free = worker.earliest_start(now) <= now + worker.one_way + ARRIVE_EARLY;
         let is_local = is_free && worker.position == me;
+        // To *pass* a job is to forward it. `Later` and `Wait` both keep the job, but only `Later` reserves a slot.
         match situation.dispatcher {
             Some(dispatcher) if !job.is_passed && !is_local => Choice::Pass(dispatcher),
             _ if job.units > LONG_JOB_UNITS && !can_start_long_job(situation) => Choice::Wait,
@@ -58,7 +59,7 @@ impl Policy for Best {
     }
 
     fn due(&self, job: &Job) -> Instant {
-        // Deadlines only order the queue, so they assume the workload's default of 5 ms per unit.
+        // A deadline is only a sort key and need not be exact, so assume the default speed of 5 ms per unit of work.
         let work = Duration::from_millis(5 * job.units);
         job.arrived_at + work * SLOWDOWN_LIMIT
     }
@@ -68,8 +69,8 @@ impl Policy for Best {
     }
 }
 
-/// Returns whether another long job may start. A slot counts as holding a long job while it has more than
-/// [`LONG_JOB_UNITS`] of work left.
+/// Returns whether the long jobs' share of the slots has room for one more job. A slot counts toward that share while
+/// it has more than [`LONG_JOB_UNITS`] units of work left.
 fn can_start_long_job(situation: &Situation<'_>) -> bool {
     let slots: usize = situation
         .workers

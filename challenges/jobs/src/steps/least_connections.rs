@@ -1,8 +1,8 @@
 //! The `least-connections` policy, which chooses the worker with the fewest outstanding jobs from this node.
 //!
-//! A job is outstanding until the worker replies that it has run. The count therefore includes queued jobs, so a worker
-//! that is slow or has long jobs gets fewer new ones. However, the policy ignores job sizes, the jobs of other nodes,
-//! and the capacity of workers.
+//! A job is *outstanding* from the time it is sent until the worker reports it as finished. Queued jobs count too, so a
+//! worker that is slow or busy with long jobs gets fewer new jobs. However, the policy ignores job sizes, worker
+//! capacities, and the jobs that other nodes have sent.
 
 use glomers::Random;
 

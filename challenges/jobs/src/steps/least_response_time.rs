@@ -1,15 +1,18 @@
-//! The `least-response-time` policy, which chooses the worker with the lowest recent response time.
+//! The `least-response-time` policy, which prefers workers that have recently responded quickly.
 //!
-//! The cost of a worker is `response * (outstanding + 1)`, as in Finagle and Linkerd. `outstanding` is the number of
-//! this node's jobs that await the worker's reply. `response` is the peak EWMA (exponentially weighted moving average)
-//! of the worker's response times: a slow response raises the average immediately, and the average then decays slowly.
-//! When job sizes differ by a factor of 100, one long job makes its worker look slow.
+//! As in Finagle and Linkerd, the policy chooses the worker with the lowest `response * (outstanding + 1)`.
+//! `outstanding` is the number of jobs that this node has sent to the worker and that still await a reply. `response`
+//! is the peak EWMA (exponentially weighted moving average) of the worker's response times. A slow response raises this
+//! average immediately, and the average then decays slowly.
+//!
+//! The policy's weakness is that response times also depend on job sizes, which can differ by a factor of 100. One long
+//! job therefore makes its worker look slow.
 
 use glomers::Random;
 
 use super::{Choice, Job, Policy, Situation};
 
-/// Chooses the worker with the lowest product of response time and outstanding jobs.
+/// Chooses the worker with the lowest `response * (outstanding + 1)`.
 pub struct LeastResponseTime;
 
 impl Policy for LeastResponseTime {

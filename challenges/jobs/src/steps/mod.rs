@@ -1,8 +1,8 @@
-//! The policies that choose a worker for each job. Every node is a worker with a number of *slots*, each of which runs
-//! one job at a time.
+//! The policies that choose a worker for each job. Every node is also a worker. A worker has one or more *slots*, and
+//! each slot runs one job at a time.
 //!
 //! A policy uses only its node's local view, handles one job at a time, and sends no messages. To add a policy,
-//! implement [`Policy`] in a new file and add it to [`Kind`].
+//! implement [`Policy`] in a new file and add a variant to [`Kind`].
 
 mod best;
 mod least_connections;
@@ -26,7 +26,7 @@ pub use weighted_round_robin::WeightedRoundRobin;
 
 use crate::hardened::message::{Capacity, JobId, Mode};
 
-/// A job is sent so that it arrives this long before its slot is free. Timers are accurate only to 1 ms, and it is
+/// A job should reach its worker this long before its slot becomes free. Timers are accurate only to 1 ms, and it is
 /// cheaper to keep a job waiting than to leave a slot idle.
 pub const ARRIVE_EARLY: Duration = Duration::from_millis(1);
 
@@ -35,16 +35,16 @@ pub const ARRIVE_EARLY: Duration = Duration::from_millis(1);
 pub struct Job {
     /// The job's ID.
     pub id: JobId,
-    /// Units of work.
+    /// The job's size, in units of work.
     pub units: u64,
     /// The time at which the job arrived at this node.
     pub arrived_at: Instant,
-    /// Whether another node forwarded the job. A job is forwarded only once.
+    /// Whether another node forwarded (passed) the job to this node. A job is forwarded at most once.
     pub is_passed: bool,
 }
 
-/// This node's view of a worker. A worker is not a candidate if it is suspected of having crashed or has not reported
-/// its capacity.
+/// This node's view of a worker that can be chosen for a job. A worker can be chosen only if it has reported its
+/// capacity and is not suspected of having crashed.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     /// The worker's index in the list of nodes.
@@ -56,13 +56,13 @@ pub struct Candidate {
     pub free_at: Vec<Instant>,
     /// The number of jobs that this node has sent to the worker and that still await a reply.
     pub outstanding: usize,
-    /// The number of running and queued jobs from all nodes, according to the worker's latest report, plus the jobs
-    /// that this node has sent since.
+    /// An estimate of the worker's running and queued jobs, from all senders. It is the count in the worker's latest
+    /// load report, plus the jobs that this node has sent since that report.
     pub jobs: usize,
-    /// The worker's response time as a peak EWMA, a moving average that jumps to each new peak. It is zero before the
-    /// first reply.
+    /// A moving average of the worker's response times, which jumps to each new peak and then decays (a peak EWMA). It
+    /// is zero before the first reply.
     pub response: Duration,
-    /// The one-way latency to the worker, which is zero for this node.
+    /// The one-way latency to the worker. It is zero if the worker is this node.
     pub one_way: Duration,
 }
 
@@ -119,10 +119,11 @@ pub struct Situation<'a> {
     pub now: Instant,
     /// The position of this node, which is its index in the list of nodes.
     pub me: usize,
-    /// The workers that may get a job, in the order of their positions; there is at least one.
+    /// The workers that can be chosen, sorted by position. There is at least one.
     pub workers: &'a [Candidate],
-    /// The position of the peer that has recently sent this node the most jobs. This is `None` if no peer has sent more
-    /// jobs than the clients have.
+    /// The position of the *dispatcher*, a peer to which a policy may forward jobs. The dispatcher is the peer that has
+    /// recently sent this node the most jobs. This field is `None` if this node got at least as many jobs from clients
+    /// as from any one peer.
     pub dispatcher: Option<usize>,
 }
 
@@ -156,7 +157,7 @@ pub enum Choice {
     Later(usize),
     /// Keeps the job on this node without reserving a slot.
     Wait,
-    /// Forwards the job to the node at this position, which has fresher load information.
+    /// Forwards the job to the node at this position. That node has fresher load information, and chooses the worker.
     Pass(usize),
 }
 
@@ -192,7 +193,7 @@ pub enum Kind {
     LeastResponseTime,
     /// Choose the less loaded of two random workers.
     TwoChoices,
-    /// Queue jobs at the node that received them until a slot is free, short jobs first.
+    /// Hold each job until a worker has a free slot, and send short jobs first.
     Best,
 }
 

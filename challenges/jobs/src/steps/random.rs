@@ -1,7 +1,7 @@
 //! Step 1, `random`: choose a worker uniformly at random.
 //!
-//! This policy needs no state, and balances well if jobs are numerous, short and similar. It ignores the load and the
-//! capacity of workers, so a worker with less capacity than the others stays overloaded.
+//! This policy needs no state, and balances the load well if jobs are numerous, short and similar. It ignores how busy
+//! and how powerful each worker is. A weak worker gets as many jobs as a strong one, and can stay overloaded.
 
 use glomers::Random;
 
@@ -12,7 +12,7 @@ pub struct Uniform;
 
 impl Policy for Uniform {
     fn place(&mut self, _: &Job, situation: &Situation<'_>, rng: &mut Random<'_>) -> Choice {
-        // All workers tie on the empty key, and `choose_min_by_key` breaks ties at random.
+        // Every worker has the same key, `()`, and `choose_min_by_key` breaks ties at random.
         situation.choose_min_by_key(rng, |_| ())
     }
 }

@@ -1,7 +1,7 @@
 //! Step 2, `round-robin`: choose each worker in turn.
 //!
-//! This policy spreads the *number* of jobs evenly, which is enough if jobs and workers are all alike. Every node runs
-//! its own rotation, and ignores job sizes and worker capacities.
+//! This policy gives every worker the same *number* of jobs, which is enough if all jobs and all workers are alike. It
+//! ignores job sizes and worker capacities. Each node cycles through the workers independently of the other nodes.
 
 use glomers::Random;
 

@@ -1,9 +1,13 @@
 //! Step 3, `two-choices`: choose the less loaded of two random workers.
 //!
-//! With *n* queues, the length of the longest queue grows as log log *n*, compared with log *n* / log log *n* for one
-//! random choice (Mitzenmacher). This policy tolerates stale load reports, because nodes with the same information
-//! still sample different workers. A worker's load is the number of jobs in its latest report, divided by its number of
-//! slots (the jobs that it can run at once).
+//! A worker's *load* is its number of jobs per slot, according to the worker's latest report. Each *slot* can run one
+//! job at a time.
+//!
+//! With *n* workers and two random choices, the longest queue has a length of about log log *n*. With one random
+//! choice, the length is about log *n* / log log *n* (Mitzenmacher).
+//!
+//! This policy tolerates stale load reports. Even if all nodes have the same reports, they sample different workers, so
+//! they do not all overload the worker that looks best.
 
 use glomers::Random;
 use glomers::prelude::*;

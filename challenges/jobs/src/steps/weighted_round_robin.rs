@@ -1,10 +1,12 @@
-//! The `weighted-round-robin` policy, which chooses each worker in turn, in proportion to its slot count (the number of
-//! jobs that it can run at once).
+//! The `weighted-round-robin` policy, which cycles through the workers but chooses larger workers more often. A
+//! worker's *weight* is its number of slots, and each *slot* can run one job at a time.
 //!
-//! This is nginx's smooth variant. Each worker has a credit, and its weight is its slot count. For each job, every
-//! worker's credit grows by its weight. The worker with the most credit is chosen, and the sum of all weights is
-//! subtracted from its credit. A worker with many slots is therefore chosen at even intervals rather than in bursts.
-//! The policy uses only nominal capacities, so it ignores queue lengths and does not notice a slow worker.
+//! The algorithm is nginx's smooth weighted round-robin. Each worker has a *credit*. For each job, the policy adds
+//! every worker's weight to that worker's credit, and chooses the worker with the most credit. It then subtracts the
+//! sum of all weights from the chosen worker's credit. As a result, a worker with many slots is chosen at even
+//! intervals rather than in bursts.
+//!
+//! The policy uses only slot counts, so it ignores queue lengths and does not notice a slow worker.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +14,10 @@ use glomers::Random;
 
 use super::{Choice, Job, Policy, Situation};
 
-/// Chooses workers in turn, in proportion to their slots.
+/// Cycles through the workers, and gives each worker a number of jobs that is proportional to its slot count.
 #[derive(Default)]
 pub struct WeightedRoundRobin {
-    /// The current credit of each worker.
+    /// The current credit of each worker, keyed by the worker's index in the node list.
     credit: BTreeMap<usize, i64>,
 }
 

@@ -1,4 +1,4 @@
-//! Runs every policy against the adversary, a fault injector that watches the run to choose its targets.
+//! Runs every load-balancing policy against the adversary, a fault injector that watches the run to choose its targets.
 
 use eddy_bench::simulation::{FaultKind, secs};
 use jobs::policy::Kind;
@@ -6,9 +6,10 @@ use jobs::policy::Kind;
 use crate::attack::{Traffic, assert_survives};
 use crate::swarm::{run, swarm};
 
-/// Asserts that a policy survives the adversary. The runs are short and have few clients, to keep the tests fast.
-/// Kills are excluded, because nodes do not persist their state.
+/// Runs nodes that use `policy` against the adversary, and asserts that every run is correct. The runs are short and
+/// have few clients, to keep the tests fast. No node is killed, because nodes do not persist their state.
 fn assert_policy_survives(policy: Kind) {
+    // A swarm generates a random configuration for each seed. Each run lasts 4 s, and its last second has no faults.
     let swarm = swarm()
         .clients_per_node(2..=6)
         .time_limit(secs(4), secs(1))

@@ -11,7 +11,7 @@ use glomers::Context;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
-/// Number of nodes.
+/// The number of nodes in a cluster.
 pub const NODES: usize = 5;
 
 /// The one-way latency between two nodes in a data center.
@@ -21,26 +21,26 @@ pub const LATENCY: Duration = Duration::from_micros(500);
 /// determines the order of jobs.
 const CLIENTS_PER_NODE: usize = 400;
 
-/// The capacities and faults of a cluster. A node's capacity is its number of slots, each of which runs one job at a
+/// The capacities and faults of a cluster. A node's capacity is its number of *slots*. Each slot runs one job at a
 /// time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scenario {
-    /// Two slots on every node.
+    /// Every node has two slots. There are no faults.
     Equal,
-    /// Nodes alternate between one slot and four slots.
+    /// Even-numbered nodes have one slot, and odd-numbered nodes have four. There are no faults.
     Unequal,
-    /// Identical nodes. One node at a time runs five times slower.
+    /// Every node has two slots. One node at a time is slowed down by a factor of five.
     Slow,
-    /// Identical nodes. One node at a time is killed.
+    /// Every node has two slots. One node at a time is killed.
     Kill,
-    /// Identical nodes, with network partitions.
+    /// Every node has two slots. The network is repeatedly partitioned.
     Partition,
-    /// Identical nodes. A minority of them is paused.
+    /// Every node has two slots. A minority of the nodes is repeatedly paused.
     Pause,
 }
 
 impl Scenario {
-    /// Returns the value of `--capacities`: slot counts that are assigned to the nodes in turn.
+    /// Returns the value for `--capacities`: a list of slot counts, which are assigned to the nodes round-robin.
     pub fn capacities(self) -> &'static str {
         match self {
             Scenario::Unequal => "1,4",
@@ -75,7 +75,8 @@ pub fn cluster(seed: Seed, policy: Kind, scenario: Scenario) -> Simulation {
     }
 }
 
-/// Returns a 20 s load that uses the fraction `utilization` of the cluster's capacity. The last 4 s have no faults.
+/// Returns a load that lasts 20 s. The last 4 s have no faults. `utilization` is the fraction of the cluster's capacity
+/// that the jobs need.
 pub fn load(scenario: Scenario, utilization: f64) -> Load {
     Load::of(workload::Jobs)
         .option("load", utilization)

@@ -1,4 +1,4 @@
-//! Tests how many messages load balancing needs.
+//! Tests the message cost of the load-balancing policy named `best` (`Kind::Best`).
 
 use eddy_bench::simulation::{Load, for_seeds, secs};
 use eddy_bench::workload;

@@ -1,4 +1,4 @@
-//! An exhaustive search of all schedules (orders of events) in a small cluster.
+//! Searches all schedules of a small cluster. A *schedule* is one possible order of events.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -7,9 +7,10 @@ use glomers::Context;
 use jobs::Jobs;
 use jobs::policy::Kind;
 
-/// Node `n0` gets two jobs, and may send either of them to the other node.
+/// A client submits two jobs to node `n0`. That node may hand either job to the second node.
 #[test]
 fn each_job_runs_once_in_every_schedule() {
+    // Allow up to two timeouts per schedule, or three in long test runs such as `make sim`.
     let scope = Scope::new().shared_clock().timeouts(2);
     let scope = scope.or_in_sim(|scope| scope.timeouts(3));
     let exploration = explore(&scope, |schedule| {

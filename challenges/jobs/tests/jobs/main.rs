@@ -1,4 +1,4 @@
-//! Tests of load balancing in virtual time.
+//! Tests of the `jobs` challenge, in which a cluster distributes jobs among workers. The tests run in virtual time.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

@@ -1,19 +1,20 @@
-//! Tests every policy under each fault. The workload's checker verifies that each acknowledged job ran on the worker
-//! that its reply names. A job may run twice only if a fault hit a worker while the job ran.
+//! Tests every load-balancing policy under each fault. The reply to a job names a worker, and the workload's checker
+//! verifies that the job ran on that worker. A job may run twice only if a fault hit a worker while the job was
+//! running.
 
 use eddy_bench::simulation::{Run, for_seeds, secs};
 use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};
 
-/// Runs every policy, and asserts that the run is valid and that the fault occurred.
+/// Runs the scenario once with each policy. Asserts that every run is valid and satisfies `is_as_expected`.
 fn assert_all_policies_survive(scenario: Scenario, fault_occurred: fn(&Run) -> bool) {
     for_seeds(1, |seed| {
         for policy in Kind::ALL {
             let load = load(scenario, 0.5).time_limit(secs(9));
             let run = cluster(seed, policy, scenario).run(load);
             run.assert_valid();
-            assert!(fault_occurred(&run), "{policy:?}: the fault did not occur");
+            assert!(fault_occurred(&run), "{policy:?}: the run did not go as expected");
         }
     });
 }
@@ -44,9 +45,10 @@ fn pause_duplicates_only_affected_jobs() {
     assert_all_policies_survive(Scenario::Pause, |run| run.pauses() > 0);
 }
 
-/// The ratios compare the policy's p99 slowdown (response time divided by service time) with that of two reference
-/// schedulers. The *ideal* scheduler can preempt jobs. The *central* scheduler cannot, but has one queue for the whole
-/// cluster. Without preemption, a policy comes close to the ideal scheduler only at low load.
+/// A job's *slowdown* is its response time divided by its service time. This test divides the policy's p99 slowdown by
+/// the p99 slowdown of each of two reference schedulers. The *ideal* scheduler can preempt jobs. The *central*
+/// scheduler cannot, but it has one queue for the whole cluster. A policy cannot preempt jobs either, so it comes close
+/// to the ideal scheduler only at low load.
 #[test]
 fn best_policy_is_close_to_reference_schedulers() {
     let cases_for = |scenario, loads: &[f64]| {
@@ -58,7 +60,7 @@ fn best_policy_is_close_to_reference_schedulers() {
     let cases: [Vec<(Scenario, f64)>; 3] = [
         cases_for(Scenario::Equal, &[0.3, 0.7, 0.9]),
         cases_for(Scenario::Unequal, &[0.3, 0.7, 0.9]),
-        // Skip 90% load, at which a slow node would overload the cluster.
+        // Skip 90% load, because a cluster with a slow node cannot keep up with it.
         cases_for(Scenario::Slow, &[0.3, 0.7]),
     ];
     for_seeds(1, |seed| {

@@ -1,4 +1,4 @@
-//! Tests what each step of the lesson achieves and how it fails. The tests under faults are in module `policies`.
+//! Tests what each step of the lesson achieves and how it fails. The tests that inject faults are in module `policies`.
 
 use eddy_bench::simulation::secs;
 use eddy_bench::workload::JobsAnalysis;
@@ -6,7 +6,7 @@ use jobs::policy::Kind;
 
 use crate::cluster::{Scenario, analysis, cluster, load};
 
-/// Returns the analysis of a run at 70% load.
+/// Returns the analysis of a run whose load is 70% of the cluster's capacity.
 fn analyze(policy: Kind, scenario: Scenario) -> JobsAnalysis {
     let load = load(scenario, 0.7).time_limit(secs(12));
     let run = cluster(1.into(), policy, scenario).run(load);
@@ -16,15 +16,15 @@ fn analyze(policy: Kind, scenario: Scenario) -> JobsAnalysis {
     analysis
 }
 
-/// Returns the p99 slowdown, which is a job's response time divided by its service time.
+/// Returns the p99 slowdown. A job's slowdown is its response time divided by its service time.
 fn slowdown(policy: Kind, scenario: Scenario) -> f64 {
     let slowdown = analyze(policy, scenario).slowdown(0.99);
     slowdown.expect("jobs ran")
 }
 
-/// Each step's slowdown is measured relative to a central scheduler, which has one queue for all workers. The
-/// `two-choices` policy commits each job to one worker's queue on arrival, so it stays well behind that scheduler. The
-/// `best` policy nearly matches that scheduler.
+/// Each step's slowdown is divided by the slowdown of a central scheduler, which has one queue for all workers. The
+/// `two-choices` policy assigns each job to one worker's queue as soon as the job arrives, so it is much slower than
+/// the central scheduler. The `best` policy is nearly as fast as the central scheduler.
 #[test]
 fn each_step_lowers_p99_slowdown() {
     let steps = [Kind::Random, Kind::RoundRobin, Kind::TwoChoices, Kind::Best];

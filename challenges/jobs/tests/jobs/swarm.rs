@@ -1,4 +1,5 @@
-//! Swarm tests of the `best` policy: many short runs, each with a cluster and faults that are generated from a seed.
+//! Swarm tests of the load-balancing policy named `best`. A *swarm* consists of many short runs, and each run generates
+//! its cluster and its faults from a seed.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
@@ -15,7 +16,8 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(12), secs(4))
 }
 
-/// Runs a policy with a random load and a random skew, which is the fraction of jobs that arrive at the first node.
+/// Runs a policy with a random utilization and a random *skew*. The skew is the fraction of jobs that arrive at the
+/// first node.
 pub fn run(config: &Configuration, policy: Kind) -> Run {
     let mut rng = config.rng();
     let utilization = rng.random_range(0.1..0.8);
@@ -35,8 +37,9 @@ pub fn run(config: &Configuration, policy: Kind) -> Run {
 fn best_policy_is_safe_under_random_faults() {
     swarm().for_each(10, |config| {
         let run = run(config, Kind::Best);
-        // Accept an unknown verdict after a kill. A killed worker forgets which jobs it ran, and if every client was
-        // waiting for that worker, no later job is left to check.
+        // Accept an unknown verdict if a worker was killed, because the checker may then have nothing to check. The
+        // killed worker forgets which jobs it ran. If all clients were waiting for that worker, they also submit no
+        // further jobs.
         let verdict = run.results().workload().verdict();
         if run.kills() == 0 || verdict != Verdict::Unknown {
             run.assert_safe();

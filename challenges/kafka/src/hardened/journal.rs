@@ -1,9 +1,11 @@
 //! The journal of a shard. A *shard* is a group of keys with one leader, and its *journal* is a single ordered sequence
 //! of the messages for all of those keys.
 //!
-//! A replica is always a prefix of its leader's journal, so a single number, its length, acknowledges the messages of
-//! all keys. The log of a key is derived from the committed part: the key's *n*-th committed message has offset *n*.
-//! Offsets are therefore dense, and every node computes the same ones.
+//! Each replica of a journal is a prefix of the leader's journal. A follower can therefore acknowledge the messages of
+//! all keys with a single number, the length of its replica.
+//!
+//! Each key also has a *log*, which clients read. The log consists of the key's committed messages, and the *n*-th of
+//! these messages has offset *n*. Offsets therefore have no gaps, and all nodes compute the same offsets.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,7 +15,7 @@ use glomers::prelude::*;
 
 use crate::hardened::leadership::Member;
 
-/// A message in a journal, with the request that it came from.
+/// A message in a journal. `origin` and `number` identify the client request that contained the message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "Record", into = "Record")]
 pub struct Entry {
@@ -21,13 +23,14 @@ pub struct Entry {
     pub key: Rc<str>,
     /// The client's message.
     pub msg: Value,
-    /// The node that received the request from the client, with its incarnation number (which counts its starts).
+    /// The node that received the request from the client, and that node's incarnation number, which increases with
+    /// each restart.
     pub origin: Member,
-    /// The sequence number of the request, counted per origin and shard, starting at 1.
+    /// The sequence number of the request. Each origin keeps a separate sequence for each shard, starting at 1.
     pub number: u64,
 }
 
-/// The wire format of an entry. It is an array instead of an object to save space.
+/// The wire format of an entry. To save space, it is a JSON array instead of an object.
 type Record = (Rc<str>, Value, Member, u64);
 
 impl From<Record> for Entry {
@@ -47,7 +50,7 @@ impl From<Entry> for Record {
     }
 }
 
-/// The request and the offset of an entry that has just been committed.
+/// Describes a newly committed entry: which request it came from, and which offset its message received.
 #[derive(Debug, PartialEq, Eq)]
 pub struct CommittedEntry {
     /// The node and incarnation that received the request from the client.
@@ -58,7 +61,7 @@ pub struct CommittedEntry {
     pub offset: u64,
 }
 
-/// This node's copy of a shard's journal.
+/// This node's replica of a shard's journal.
 #[derive(Debug, Default)]
 pub struct Journal {
     entries: Vec<Entry>,
@@ -66,7 +69,7 @@ pub struct Journal {
     committed_len: usize,
     /// For each key, the positions in `entries` of the key's committed messages.
     logs: BTreeMap<Rc<str>, Vec<usize>>,
-    /// For each origin node, the incarnation and sequence number of the node's latest request in `entries`.
+    /// Maps each origin node to the `(incarnation, sequence number)` of its latest request in `entries`.
     latest_requests: BTreeMap<usize, (u64, u64)>,
 }
 
@@ -91,8 +94,8 @@ impl Journal {
         &self.entries[range]
     }
 
-    /// Appends a request if it is the next one from its origin, and returns whether it was appended. A request can
-    /// therefore be retried without being stored twice.
+    /// Appends an entry if it has the next sequence number of its origin, and returns whether it was appended. A
+    /// retried request is therefore never stored twice.
     pub fn append_next(&mut self, entry: Entry) -> bool {
         let Member { node, incarnation } = entry.origin;
         let next_number = match self.latest_requests.get(&node) {

@@ -1,15 +1,18 @@
 //! Leadership records: which node leads a shard (a group of keys), and which nodes are in sync with that leader.
 //!
-//! All nodes must agree on these records, so they live in lin-kv. A change is a compare-and-set on the version that the
-//! proposer last saw, so only one of two concurrent changes succeeds. PacificA (Lin et al., 2008) and Kafka's
-//! controller divide the work in the same way. A small linearizable store decides which node leads. The store is
-//! contacted only to change that decision, and messages never pass through it.
+//! All nodes must agree on these records, so the records are stored in lin-kv. A node changes a record with a
+//! compare-and-set, which expects the version that the node last saw. If two nodes attempt a change concurrently, only
+//! one succeeds.
+//!
+//! Nodes contact lin-kv only to manage leadership, and the clients' messages never pass through it. PacificA (Lin et
+//! al., 2008) and Kafka's controller use the same design: a small linearizable store decides which node leads.
 
 use glomers::prelude::*;
 
 use crate::hardened::placement;
 
-/// One incarnation of a node: its execution from a start until it is killed.
+/// A member of the cluster, that is, one *incarnation* of a node. An incarnation begins when the node starts, and ends
+/// when the node is killed.
 ///
 /// Nodes lose their memory when they are killed. Stored data therefore belongs to an incarnation, not to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -33,21 +36,23 @@ impl From<Member> for (usize, u64) {
     }
 }
 
-/// The leadership record of a shard. Every member that is in sync has all committed entries.
+/// The leadership record of a shard. Each in-sync member stores every committed entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leadership {
     /// Incremented on every change to the record.
     pub version: u64,
-    /// Incremented on every leader change. Within an epoch, the leader's journal (its sequence of entries) only grows.
+    /// Incremented whenever the leader changes. Within an epoch, the leader's journal (its log of entries) is
+    /// append-only.
     pub epoch: u64,
     /// The only member that may append new entries to the journal.
     pub leader: Member,
-    /// The members that must store an entry before it is committed, the leader included.
+    /// The members that must store an entry before it is committed. They include the leader.
     pub in_sync: Vec<Member>,
 }
 
 impl Leadership {
-    /// Returns the initial record, in which every node is in its first incarnation and node *n* leads shard *n*.
+    /// Returns the initial record of a shard. Node *n* leads shard *n*, and every node is in its first incarnation.
+    /// `replicas` is the number of replicas per shard.
     pub fn initial(shard: usize, node_count: usize, replicas: usize) -> Self {
         let first_incarnation = |node| Member {
             node,
@@ -63,7 +68,7 @@ impl Leadership {
         }
     }
 
-    /// Returns the next version, with a different set of in-sync replicas.
+    /// Returns the next version of this record, with a different set of in-sync replicas.
     pub fn with_in_sync(&self, in_sync: Vec<Member>) -> Self {
         Self {
             version: self.version + 1,
@@ -72,7 +77,8 @@ impl Leadership {
         }
     }
 
-    /// Returns the next version, which starts a new epoch under `leader`. The new leader must be an in-sync replica.
+    /// Returns the next version of this record, which starts a new epoch under `leader`. The new leader must be an
+    /// in-sync replica.
     pub fn with_new_leader(&self, leader: Member, in_sync: Vec<Member>) -> Self {
         Self {
             version: self.version + 1,
@@ -82,7 +88,7 @@ impl Leadership {
         }
     }
 
-    /// Returns whether a member is in sync, and so has all committed entries.
+    /// Returns whether a member is in sync. Such a member stores every committed entry.
     pub fn is_in_sync(&self, member: Member) -> bool {
         self.in_sync.contains(&member)
     }
@@ -103,8 +109,8 @@ pub struct Proposal {
 #[derive(Serialize, Deserialize)]
 struct IncarnationCounter {
     count: u64,
-    /// A random number chosen by the latest incarnation. If a reply is lost, the incarnation uses the token to
-    /// recognize its own write.
+    /// A random number chosen by the latest incarnation. If lin-kv's reply is lost and the node retries, this number
+    /// lets the node recognize its own write, so that it does not increment `count` twice.
     token: u32,
 }
 
@@ -113,7 +119,7 @@ struct IncarnationCounter {
 ///
 /// # Errors
 ///
-/// Returns an error if lin-kv reports a non-transient error. The incarnation may still have been counted.
+/// Returns an error if lin-kv reports a non-transient error. The counter in lin-kv may have been incremented anyway.
 pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     let key = format!("kafka/incarnations/{}", cx.id());
     let token = cx.rng().random();
@@ -137,9 +143,9 @@ pub async fn begin_incarnation(cx: &Context) -> Result<u64> {
     .await
 }
 
-/// Applies a proposal in lin-kv and returns the resulting record. The result is `proposal.to` if `proposal.from` was
-/// still current, and otherwise the newer record that lin-kv holds. In both cases the outcome is final: the change has
-/// either been made or never will be. Transient errors are retried without limit.
+/// Applies a proposal in lin-kv and returns the resulting record. If `proposal.from` was still current, the result is
+/// `proposal.to`. Otherwise, the result is the newer record that lin-kv holds. In both cases the outcome is final:
+/// either the change has been made, or it never will be. Transient errors are retried without limit.
 ///
 /// # Errors
 ///

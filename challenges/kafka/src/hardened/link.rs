@@ -8,24 +8,26 @@ use tokio::time::Instant;
 
 use crate::hardened::retry::RetryTimer;
 
-/// The maximum batching delay for data that no client is waiting for. It bounds how stale a poll on another node can
-/// be.
+/// How long data may be held back for batching if no client is waiting for it. This delay bounds the staleness of polls
+/// on other nodes.
 pub const BACKGROUND_SEND_DELAY: Duration = Duration::from_millis(100);
 
 /// How long a link may be idle before it sends a heartbeat, which requests an acknowledgement.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// The peer is suspected once a message has been unacknowledged for this duration plus two round trips. Requests that
-/// depend on a suspected peer are held back.
+/// The peer is suspected of having failed once a message has been unacknowledged for this duration plus two round
+/// trips. The broker holds back client requests that depend on a suspected peer.
 const SUSPECT_AFTER: Duration = Duration::from_millis(300);
 
 /// The peer is considered dead once it has acknowledged nothing for this duration plus two round trips.
 pub const DEAD_AFTER: Duration = Duration::from_secs(1);
 
-/// Round-trip samples are capped at the current average plus this duration. An acknowledgement that was held up by a
-/// partition or a pause then postpones the next failover by at most a quarter of this duration: a sample has a weight
-/// of 1/8 in the average, and a failover waits for two round trips. A lower cap would adapt more slowly to a network
-/// that really is slow.
+/// The maximum amount by which a round-trip sample may exceed the current average. Larger samples are capped.
+///
+/// The cap matters when a partition or a pause delays an acknowledgement. A sample has a weight of 1/8 in the average,
+/// and the `DEAD_AFTER` timeout is extended by two round trips. One delayed acknowledgement therefore postpones the
+/// next failover by at most a quarter of this duration. With a lower cap, the average would adapt more slowly to a
+/// network that really is slow.
 const MAX_ROUND_TRIP_EXCESS: Duration = Duration::from_secs(1);
 
 /// The maximum number of unacknowledged messages whose send times are tracked.
@@ -36,18 +38,19 @@ const MAX_UNACKED_MESSAGES: usize = 64;
 pub struct Link {
     /// The peer's incarnation number, which increases on every restart. It is 0 before the peer's first message.
     pub incarnation: u64,
-    /// The highest message number received.
+    /// The highest message number that this node has received from the peer.
     pub highest_received: u64,
-    /// The keys with a consumer's committed offset that the peer has not acknowledged. Each key maps to the number of
-    /// the first message that carried its offset, or to `None` if the offset has not been sent yet. Every later message
-    /// repeats the offset until the peer acknowledges it.
+    /// The keys that have a committed consumer offset that the peer has yet to acknowledge. Each key maps to the number
+    /// of the first message that carried the offset, or to `None` if the offset has not been sent yet. Every later
+    /// message repeats the offset until the peer acknowledges it.
     pub unacked_offsets: BTreeMap<Rc<str>, Option<u64>>,
     /// The retransmission timer for `unacked_offsets`.
     pub offsets_retry: RetryTimer,
-    /// Keys whose committed offsets came from a third node. That node may crash before the peer hears from it, so this
-    /// node relays them. The offsets are piggybacked on the next message that requests an acknowledgement.
+    /// The keys for which this node has learned a committed offset from a third node. The third node may crash before
+    /// it tells the peer, so this node relays the offsets. They are piggybacked on the next message that requests an
+    /// acknowledgement.
     pub relayed_offsets: BTreeSet<Rc<str>>,
-    /// The shards (groups of keys) for which the peer may have an outdated record of the leader and replicas.
+    /// The shards (groups of keys) for which the peer may have outdated information about the leader and the replicas.
     pub stale_leaderships: BTreeSet<usize>,
     /// The number of the latest outgoing message that requested an acknowledgement.
     latest_number: u64,
@@ -55,14 +58,15 @@ pub struct Link {
     unacked_messages: VecDeque<(u64, Instant)>,
     /// When the last acknowledgement arrived, or when the link was created or reset.
     acked_at: Instant,
-    /// When the peer's current incarnation was first heard from, or when the link was created.
+    /// When this node first heard from the peer's current incarnation. Until then, this is the link's creation time.
     first_heard_at: Instant,
+    /// The moving average of the round-trip time.
     round_trip: Duration,
     /// The deadline for sending the next message, or `None` if no message is scheduled.
     send_at: Option<Instant>,
-    /// The time by which a client of this node needs the peer's reply, or `None` if no client is waiting.
+    /// The deadline for the peer's reply if a client of this node is waiting for that reply, or `None` otherwise.
     reply_at: Option<Instant>,
-    /// When the link last had a request, in either direction.
+    /// When this node last scheduled a request to the peer or received a request from the peer.
     last_request_at: Option<Instant>,
     heartbeat_at: Instant,
     owes_ack: bool,
@@ -91,7 +95,8 @@ impl Link {
         }
     }
 
-    /// Resets the link for a new incarnation of the peer, which has lost its state.
+    /// Resets the link after the peer has restarted and lost its state. `incarnation` is the peer's new incarnation
+    /// number.
     pub fn reset_for_incarnation(&mut self, incarnation: u64, now: Instant) {
         let (latest_number, round_trip) = (self.latest_number, self.round_trip);
         *self = Self {
@@ -102,7 +107,7 @@ impl Link {
         };
     }
 
-    /// Schedules a message for `deadline` or earlier.
+    /// Schedules a message to be sent no later than `deadline`.
     pub fn send_by(&mut self, deadline: Instant) {
         self.send_at = Some(
             self.send_at
@@ -110,15 +115,15 @@ impl Link {
         );
     }
 
-    /// Schedules a message for `send_at` or earlier. The message asks the peer to reply by `reply_at`.
+    /// Schedules a message to be sent no later than `send_at`. The message asks the peer to reply by `reply_at`.
     pub fn request_by(&mut self, send_at: Instant, reply_at: Instant) {
         self.send_by(send_at);
         self.reply_at = Some(self.reply_at.map_or(reply_at, |at| at.min(reply_at)));
     }
 
-    /// Schedules a message that must be answered within `budget`. Each of the two nodes may spend half of that time
-    /// waiting for more data to batch. If the link has had no recent requests, waiting would gain nothing, so the
-    /// message is sent immediately.
+    /// Schedules a message that must be answered within `budget`. Each of the two nodes may wait for half of the
+    /// budget, in order to batch more data. If the link has carried no recent requests, waiting would gain nothing, so
+    /// the message is sent immediately.
     pub fn request_within(&mut self, budget: Duration, now: Instant) {
         let is_busy = self.last_request_at.is_some_and(|at| now - at < 4 * budget);
         self.last_request_at = Some(now);
@@ -129,14 +134,14 @@ impl Link {
         }
     }
 
-    /// Schedules the reply to a request from the peer, to be sent within `budget`.
+    /// Schedules the reply to a request from the peer. The reply is sent within `budget`.
     pub fn reply_within(&mut self, budget: Duration, now: Instant) {
         self.last_request_at = Some(now);
         self.send_by(now + budget);
     }
 
-    /// Records an incoming message. `number` is set if the message requests an acknowledgement, and `acked_number` is
-    /// the highest message number that it acknowledges.
+    /// Records an incoming message. `number` is the message's own number, which is present only if the peer requests an
+    /// acknowledgement. The message acknowledges this node's messages up to `acked_number`.
     pub fn on_message(&mut self, number: Option<u64>, acked_number: u64, now: Instant) {
         if let Some(number) = number {
             self.highest_received = self.highest_received.max(number);
@@ -146,8 +151,8 @@ impl Link {
         let acked_count = self
             .unacked_messages
             .partition_point(|(number, _)| *number <= acked_number);
-        // Sample the round trip from the newest acknowledged message only. Acknowledgements are cumulative, so the
-        // older messages may have been lost in a partition.
+        // Measure the round trip only for the newest acknowledged message. An acknowledgement also covers all older
+        // messages, including any that were lost in a partition and never made the trip.
         let newest_acked = self.unacked_messages.drain(..acked_count).next_back();
         if let Some((_, sent_at)) = newest_acked {
             self.acked_at = now;
@@ -194,7 +199,8 @@ impl Link {
         (self.send_at, self.reply_at) = (None, None);
     }
 
-    /// Starts or stops the retransmission timer for committed offsets. `made_progress` resets its backoff.
+    /// Starts or stops the retransmission timer for committed offsets. If `made_progress` is true, the timer's backoff
+    /// is reset.
     pub fn update_offsets_retry(&mut self, made_progress: bool, now: Instant) {
         let has_unacked = self.unacked_offsets.values().any(Option::is_some);
         self.offsets_retry
@@ -222,12 +228,12 @@ impl Link {
             .is_some_and(|(_, sent_at)| now - *sent_at > SUSPECT_AFTER + 2 * self.round_trip)
     }
 
-    /// Returns the time at which the last acknowledgement arrived, or when the link was created or reset.
+    /// Returns when the last acknowledgement arrived. If none has arrived, returns when the link was created or reset.
     pub fn acked_at(&self) -> Instant {
         self.acked_at
     }
 
-    /// Returns the time since which the peer has been considered dead, or `None` if it is alive.
+    /// Returns when the peer began to count as dead, or `None` if it counts as alive.
     pub fn dead_since(&self, now: Instant) -> Option<Instant> {
         let dead_at = self.acked_at + DEAD_AFTER + 2 * self.round_trip;
         (dead_at < now).then_some(dead_at)
@@ -238,7 +244,7 @@ impl Link {
         self.round_trip
     }
 
-    /// Returns the time at which the peer's current incarnation was first heard from.
+    /// Returns when this node first heard from the peer's current incarnation.
     pub fn first_heard_at(&self) -> Instant {
         self.first_heard_at
     }

@@ -1,10 +1,12 @@
-//! The hardened solution. Keys are grouped into *shards*. Each shard has a leader and a set of *in-sync replicas*,
-//! which must store a message before it is committed. The leader and the replicas are recorded in lin-kv.
+//! The hardened (fault-tolerant) solution. Keys are grouped into *shards*. Each shard has a leader and a set of
+//! *in-sync replicas*. A message is committed only after all of these replicas have stored it. Maelstrom's lin-kv
+//! service stores the current leader and replicas of each shard.
 //!
-//! A node's logic is in its *broker*, a state machine without I/O. This file connects it to timers, the network and
-//! lin-kv.
+//! A node's logic is in its *broker*, a state machine without I/O. The `Kafka` type in this file connects the broker to
+//! timers, the network and lin-kv.
 //!
-//! A send takes this path:
+//! The diagram shows the path of a client's `send` request. A *batch* is a message between brokers, and a *journal*
+//! holds the entries of a shard.
 //!
 //! ```text
 //! Kafka ── requests ──▶ broker ── batch ──▶ the leader's broker ── journal ──▶ batch ──▶ all brokers
@@ -12,13 +14,13 @@
 //!
 //! The modules, in reading order:
 //!
-//! 1. `leadership` and `placement`: each shard's leader and in-sync replicas, and their initial assignment;
-//! 2. `journal` and `requests`: the entries of a shard, and the sends that are waiting for an offset;
+//! 1. `leadership` and `placement`: the leader and the in-sync replicas of each shard, and their initial assignment;
+//! 2. `journal` and `requests`: the entries of a shard, and the `send` requests that are waiting for an offset;
 //! 3. `wire`: the format of messages between brokers;
 //! 4. `shard`: replication, on the leader and on the followers;
 //! 5. `link` and `retry`: batching, failure detection and retries;
-//! 6. `broker`: one node's shards and links together, as a state machine without I/O;
-//! 7. this file: the node, which connects the broker to timers, the network and lin-kv.
+//! 6. `broker`: the state machine that combines one node's shards with its links to other brokers;
+//! 7. this file: the node's I/O.
 
 pub(crate) mod broker;
 pub(crate) mod journal;
@@ -44,22 +46,22 @@ use crate::Settings;
 use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
 
-/// How long a send waits for a reachable leader before it fails with a definite error.
+/// How long a `send` request waits for a reachable leader. After that, the request fails with a definite error.
 const REFUSE_AFTER: Duration = Duration::from_millis(900);
 
-/// How long a send waits for its commit before the outcome is reported as unknown. The clients' own timeout is slightly
-/// longer.
+/// How long a `send` request waits for its message to be committed. After that, the node reports the outcome as
+/// unknown. The clients' own timeout is slightly longer.
 const SEND_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// How long a node waits after starting before it sends anything. The other nodes may not be running yet, and Maelstrom
-/// aborts a run if a message is sent to such a node. The wait ends early if a request arrives.
+/// How long a newly started node waits before it sends anything. The other nodes may still be starting, and Maelstrom
+/// aborts a run if a message is sent to a node that is not running yet. The wait ends early if a request arrives.
 const STARTUP_DELAY: Duration = Duration::from_millis(100);
 
-/// On every start, a node registers a new *incarnation* of itself in lin-kv. After an error, it waits this long before
-/// it tries again.
+/// How long a node waits before it retries a failed registration. On every start, a node registers in lin-kv to get a
+/// new *incarnation* number, which distinguishes the new process from earlier ones.
 const START_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The requests of clients and other brokers.
+/// A request from a client or from another broker.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -107,17 +109,18 @@ enum Message<'a> {
 /// A node of the cluster: a broker with timers, a network and lin-kv.
 pub struct Kafka {
     broker: RefCell<Broker>,
-    /// Whether lin-kv has registered this incarnation. Until then, the node sends nothing to its peers.
+    /// Whether this incarnation has been registered and the broker has started. Until then, the node sends nothing to
+    /// its peers.
     is_started: Cell<bool>,
     /// Notified when the broker has started.
     start_signal: Notify,
     /// Notified when a message arrives before the broker has started.
     first_message_signal: Notify,
-    /// Notified when the broker's next deadline moves to before `timer_deadline`.
+    /// Notified when the timer task must wake up earlier than `timer_deadline`.
     timer_changed: Notify,
-    /// The time until which the timer task sleeps, or `None` while it is not sleeping.
+    /// The time at which the timer task will wake up, or `None` while the task is not sleeping.
     timer_deadline: Cell<Option<Instant>>,
-    /// Notified when the broker has a *proposal*: a change of a shard's leader or replicas, to be submitted to lin-kv.
+    /// Notified when the broker has a *proposal* to submit to lin-kv. A proposal changes a shard's leader or replicas.
     proposal_signal: Notify,
 }
 
@@ -130,6 +133,7 @@ impl Kafka {
         let mut broker = Broker::new(me, nodes.len(), settings.for_nodes(nodes.len()));
         let is_single_node = nodes.len() == 1;
         if is_single_node {
+            // A single node skips the registration, and always runs as incarnation 1.
             broker.start(1, Instant::now());
         }
         Self {
@@ -156,6 +160,8 @@ impl Kafka {
             let offset = result.map_err(|_| Error::crash("the request was dropped"))?;
             return Ok(Reply::SendOk { offset });
         }
+        // No offset has arrived in time. If the request has not been passed to the leader yet, cancel (withdraw) it.
+        // Otherwise it may still be committed, so keep waiting.
         if self.broker.borrow_mut().withdraw(ticket) {
             let text = "the key's leader cannot be reached; nothing was stored";
             return Err(Error::temporarily_unavailable(text));
@@ -166,11 +172,11 @@ impl Kafka {
         }
     }
 
-    /// Sends the broker's messages that are due, and wakes the timer and proposal tasks if they have new work.
+    /// Sends every batch that is due. Also wakes the timer task and the proposal task if they have new work.
     fn flush_output(&self, cx: &Context) {
         let mut broker = self.broker.borrow_mut();
         for (node, mut batch) in broker.take_due_batches(Instant::now()) {
-            // `word` is the message's label in Eddy's live view and player.
+            // The field `word` is a label, which the Eddy test harness shows when it visualizes the message.
             batch.word = cx.is_watched().then(|| batch.describe());
             cx.send(&cx.nodes()[node], &Message::Batch(&batch));
         }
@@ -187,7 +193,7 @@ impl Kafka {
         }
     }
 
-    /// Registers this incarnation and starts the broker, once the other nodes are likely to be running.
+    /// Waits until the other nodes are probably running. Then registers this incarnation and starts the broker.
     async fn start(&self, cx: &Context) {
         // Wait for the first message or for the startup delay, whichever comes first.
         let _ = timeout(STARTUP_DELAY, self.first_message_signal.notified()).await;
@@ -245,7 +251,7 @@ impl Kafka {
     }
 
     async fn receive(&self, batch: Batch, cx: &Context) -> Result<()> {
-        // There is no await between the check and the wait, so the notification is not missed.
+        // No other task can run between the check and the start of the wait, so the notification cannot be missed.
         if !self.is_started.get() {
             self.start_signal.notified().await;
         }
@@ -300,8 +306,8 @@ impl Node for Kafka {
     }
 }
 
-/// Returns whether all numbers in a message were parsed exactly. The runtime reads integers that do not fit in 64 bits
-/// as floats, so only floats of magnitude 2⁶³ or more may have lost digits.
+/// Returns whether all numbers in a message were parsed exactly. An integer that does not fit in 64 bits is parsed as a
+/// float, and may lose digits. Any float of magnitude 2⁶³ or more could be such an integer, so it counts as inexact.
 fn has_only_exact_numbers(msg: &Value) -> bool {
     const LIMIT: f64 = (1_u64 << 63) as f64;
     match msg {

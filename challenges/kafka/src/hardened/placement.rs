@@ -1,8 +1,10 @@
 //! Assigns keys to shards, and shards to nodes. Every node computes the same assignment without communication.
 //!
-//! A key belongs to the shard with the highest `hash(key, shard)` (rendezvous hashing: Thaler and Ravishankar, 1998).
-//! There are as many shards as nodes, and shard *n* starts with node *n* as its leader. Unlike with `hash(key) mod n`,
-//! adding a shard would move keys only to the new shard, and equally from each existing shard.
+//! A key belongs to the shard with the highest `hash(key, shard)`. This is rendezvous hashing (Thaler and Ravishankar,
+//! 1998). If a shard were added, it would take an equal share of keys from each existing shard, and no other key would
+//! move. In contrast, `hash(key) mod shard_count` would move most keys.
+//!
+//! There are as many shards as nodes, and node *n* is the initial leader of shard *n*.
 
 use glomers::stable_hash;
 
@@ -17,7 +19,7 @@ pub fn shard_of(key: &str, shard_count: usize) -> usize {
         .expect("a cluster has nodes, so it has shards")
 }
 
-/// Returns the nodes that store a shard when the cluster starts, beginning with its leader.
+/// Returns the initial replicas of a shard. The first replica is the leader.
 pub fn replicas(
     shard: usize,
     node_count: usize,
@@ -26,14 +28,14 @@ pub fn replicas(
     preferred_nodes(shard, node_count).take(replica_count)
 }
 
-/// Returns all nodes in order of preference as replicas of a shard. Shard *n* prefers node *n*, followed by that node's
-/// successors on a ring.
+/// Returns all nodes, starting with the best candidate for storing `shard`. For shard *n*, the order is node *n*, node
+/// *n* + 1, and so on, wrapping around after the last node.
 pub fn preferred_nodes(shard: usize, node_count: usize) -> impl Iterator<Item = usize> {
     (0..node_count).map(move |distance| (shard + distance) % node_count)
 }
 
-/// Hashes a shard and a key with [`stable_hash`] (FNV-1a), then mixes the bits with the splitmix64 finalizer. For short
-/// inputs FNV-1a barely changes the high bits, which decide which hash is highest.
+/// Hashes a shard and a key with [`stable_hash`] (FNV-1a), then mixes the bits with the splitmix64 finalizer. Mixing is
+/// needed because comparisons depend mostly on the high bits, and FNV-1a barely varies those bits for short inputs.
 fn hash(key: &str, shard: usize) -> u64 {
     let shard = (shard as u64).to_le_bytes();
     let hash = stable_hash(&[&shard, key.as_bytes()].concat());
@@ -56,6 +58,7 @@ mod tests {
             let expected_count = 3000 / shard_count;
             for count in keys_per_shard {
                 assert!(
+                    // Each count must be within 10% of the expected count.
                     count * 10 > expected_count * 9 && count * 10 < expected_count * 11,
                     "{count} of {expected_count}"
                 );

@@ -1,8 +1,9 @@
-//! Tracks the unanswered `send` requests from this node's clients for one shard (a group of keys with one leader).
+//! Tracks the unanswered `send` requests of this node's clients. Requests are tracked per *shard*, which is a group of
+//! keys with one leader.
 //!
-//! A request is *held* until the shard's leader is reachable. It is *in flight* once it has been assigned a sequence
-//! number, and from then on the leader may have stored it. A held request can be withdrawn, and then definitely has no
-//! effect. A request in flight is retried until it is committed.
+//! A request is *held* until the shard's leader is reachable. The request then gets a sequence number and is *in
+//! flight*, which means that the leader may have stored it. A held request can be withdrawn, in which case it
+//! definitely has no effect. A request in flight is retried until it is committed.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -14,18 +15,19 @@ use tokio::time::Instant;
 use crate::hardened::retry::RetryTimer;
 use crate::hardened::wire::ForwardedRequests;
 
-/// A client's `send` request, with the channel on which its offset is returned.
+/// A client's `send` request, which appends a message to a log. The result is the message's offset in that log.
 #[derive(Debug)]
 pub struct Request {
+    /// The ID with which the request can be withdrawn.
     ticket: u64,
-    /// The key of the log.
+    /// The key that identifies the log.
     pub key: Rc<str>,
-    /// The message.
+    /// The message to append.
     pub msg: Value,
     reply: oneshot::Sender<u64>,
 }
 
-/// The unanswered sends for one shard, in the order in which clients sent them.
+/// The unanswered `send` requests for one shard, in order of arrival.
 #[derive(Debug, Default)]
 pub struct Requests {
     last_ticket: u64,
@@ -40,7 +42,7 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// Queues a request as held. Returns a ticket for withdrawing the request, and a channel that yields its offset.
+    /// Adds a held request. Returns a ticket for withdrawing the request, and a receiver for the message's offset.
     pub fn hold(&mut self, key: Rc<str>, msg: Value) -> (u64, oneshot::Receiver<u64>) {
         let (reply, offset_receiver) = oneshot::channel();
         self.last_ticket += 1;
@@ -79,7 +81,7 @@ impl Requests {
         self.in_flight.append(&mut self.held);
     }
 
-    /// Returns the requests in flight with their numbers.
+    /// Returns the requests in flight, each with its sequence number.
     pub fn in_flight(&self) -> impl Iterator<Item = (u64, &Request)> {
         (self.first_number()..).zip(&self.in_flight)
     }
@@ -104,7 +106,7 @@ impl Requests {
         self.retry = RetryTimer::default();
     }
 
-    /// Marks all requests as unsent if the retransmission timer has fired. Returns whether it has fired.
+    /// If the retransmission timer has fired, marks all requests as unsent and returns true.
     pub fn rewind_if_overdue(&mut self, now: Instant) -> bool {
         let is_overdue = self.retry.take_fired(now);
         if is_overdue {
@@ -113,22 +115,22 @@ impl Requests {
         is_overdue
     }
 
-    /// Returns whether any requests were sent to the leader and not answered.
+    /// Returns whether the leader has yet to answer a request that was sent to it.
     pub fn awaits_leader_reply(&self) -> bool {
         self.sent_count > 0
     }
 
-    /// Answers a request whose message is committed.
+    /// Answers the request with the given sequence number. The leader has committed the request's message at `offset`.
     ///
     /// # Panics
     ///
-    /// Panics if the request is not the oldest one in flight. The leader commits the requests of each origin node in
-    /// order and without duplicates, so answering any other request would give a client the offset of another message.
+    /// Panics if the request is not the oldest one in flight. The leader commits this node's requests in order and
+    /// without duplicates. Answering any other request would give a client the offset of the wrong message.
     pub fn resolve(&mut self, number: u64, offset: u64) {
         assert_eq!(
             number,
             self.first_number(),
-            "an origin's requests are committed in order, each once"
+            "a node's requests are committed in order and without duplicates"
         );
         let request = self.in_flight.pop_front();
         let request = request.expect("only requests in flight are committed");

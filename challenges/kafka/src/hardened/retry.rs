@@ -4,22 +4,25 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The delay before the first retry. It is longer than the maximum batching delay of an acknowledgement.
+/// The delay before the first retry. A peer may hold back an acknowledgement to batch it, so this delay is longer than
+/// the maximum batching delay.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// The cap on the backoff. Two round trips are added on top of it.
+/// The cap on the exponential backoff. The timer waits for the backoff plus two round trips.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// A retransmission timer with exponential backoff. Each stream of acknowledgements has its own,
-/// so that progress on one stream does not postpone the retries of another.
+/// A retransmission timer with exponential backoff. Each separately acknowledged stream of data has its own timer.
+/// Progress on one stream therefore does not postpone the retries of another stream.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RetryTimer {
     fires_at: Option<Instant>,
+    /// The number of times that the timer has fired since the backoff was last reset.
     timeout_count: u32,
 }
 
 impl RetryTimer {
-    /// Starts or stops the timer. The timer runs while `has_unacked` is true, and `made_progress` resets the backoff.
+    /// Starts or stops the timer. The timer runs only while some data is unacknowledged (`has_unacked`). If
+    /// `made_progress` is true, the backoff is reset.
     pub fn update(
         &mut self,
         has_unacked: bool,
@@ -36,7 +39,8 @@ impl RetryTimer {
         }
     }
 
-    /// Returns true once each time the timer fires.
+    /// Returns whether the timer has fired. If it has, this method also stops the timer, so each firing is reported
+    /// only once.
     pub fn take_fired(&mut self, now: Instant) -> bool {
         let has_fired = self.fires_at.is_some_and(|deadline| deadline <= now);
         if has_fired {
@@ -62,7 +66,7 @@ mod tests {
         let mut delays = Vec::new();
         for _ in 0..4 {
             timer.update(true, false, Duration::ZERO, now);
-            let deadline = timer.fires_at().expect("something is outstanding");
+            let deadline = timer.fires_at().expect("the timer is running");
             assert!(!timer.take_fired(now));
             assert!(timer.take_fired(deadline));
             assert!(!timer.take_fired(deadline));
@@ -70,8 +74,10 @@ mod tests {
             now = deadline;
         }
         assert_eq!(delays, [250, 500, 1000, 1000]);
+        // Some data is acknowledged, which resets the backoff.
         timer.update(true, true, Duration::ZERO, now);
         assert_eq!(timer.fires_at(), Some(now + FIRST_RETRY_DELAY));
+        // All data is acknowledged, which stops the timer.
         timer.update(false, true, Duration::ZERO, now);
         assert_eq!(timer.fires_at(), None);
     }

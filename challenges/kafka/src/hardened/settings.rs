@@ -5,11 +5,14 @@ use std::time::Duration;
 /// The replication factor and the batching delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// Number of nodes that store a message before it is acknowledged; at least 1. The remaining nodes receive it
-    /// asynchronously, so that they can serve polls. With one replica a message is acknowledged as soon as its leader
-    /// has it, and is lost if that node is killed.
+    /// The number of nodes that store a message before it is acknowledged. It must be at least 1. The remaining nodes
+    /// receive the message asynchronously, so that they can serve polls.
+    ///
+    /// If `replicas` is 1, only the leader stores a message before the acknowledgement. Killing the leader can then
+    /// lose the message.
     pub replicas: usize,
-    /// The total time that a send may be delayed for batching, on the way to the leader and back.
+    /// The maximum delay that batching may add to a client's `send` request. This budget covers the whole round trip to
+    /// the leader.
     pub budget: Duration,
 }
 
@@ -31,8 +34,9 @@ impl Settings {
         }
     }
 
-    /// Returns the minimum number of in-sync replicas for a commit. It is normally 2, so that a message survives the
-    /// failure of one node. If `replicas` is 1, the minimum is 1 too.
+    /// Returns the minimum number of in-sync replicas, including the leader, that are needed to commit a message.
+    /// Unlike a majority quorum, this number does not grow with the cluster. It is normally 2, so that a message
+    /// survives the failure of one node. If `replicas` is 1, the result is 1.
     pub(crate) fn quorum(&self) -> usize {
         self.replicas.min(2)
     }

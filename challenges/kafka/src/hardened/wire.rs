@@ -1,11 +1,14 @@
-//! The single message type between brokers, which carries all pending data.
+//! Defines `Batch`, the only type of message that brokers (nodes) send to each other.
 //!
 //! Keys are grouped into *shards*, and the entries of a shard form its *journal*. A shard's *leadership record* names
 //! its leader and in-sync replicas. Each change of leader starts a new *epoch*.
 //!
-//! A message may be lost, duplicated or reordered. Entries and requests are numbered, acknowledgements are cumulative,
-//! and committed offsets are merged by maximum. A message describes the sender's state at the time of sending, and the
-//! receiver never assumes that this state is still current.
+//! A message may be lost, duplicated or reordered. To tolerate this, entries and requests are numbered, and
+//! acknowledgements are cumulative. When a broker receives a consumer's committed offset, it keeps the highest offset
+//! that it has seen.
+//!
+//! A message describes the sender's state at the time of sending. The receiver never assumes that this state is still
+//! current.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -18,28 +21,28 @@ use crate::hardened::leadership::Leadership;
 /// Values paired with their shard numbers.
 pub type ByShard<T> = Vec<(usize, T)>;
 
-/// Everything that one broker has to send to another at one time.
+/// One message between two brokers. It carries all the data that the sender has queued for the receiver.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Batch {
     /// The sender's incarnation number, which increases on every restart.
     pub incarnation: u64,
-    /// The receiver's incarnation, or 0 if the sender does not know it. A message for an earlier incarnation is
-    /// ignored.
+    /// The receiver's incarnation number, or 0 if the sender does not know it. The receiver ignores a message that is
+    /// addressed to one of its earlier incarnations.
     pub to_incarnation: u64,
-    /// The number of this message, if it requests an acknowledgement. A message that contains only acknowledgements has
-    /// no number.
+    /// The sequence number of this message. The receiver must acknowledge every numbered message. A message that
+    /// contains only acknowledgements has no number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub number: Option<u64>,
     /// A cumulative acknowledgement: the highest message number that the sender has received on this link.
     pub received: u64,
-    /// If a client is waiting for the reply, the time left for that reply in microseconds.
+    /// How soon the receiver should reply, in microseconds. It is set only if a client is waiting for the outcome.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reply_within_us: Option<u64>,
     /// Leadership records that the receiver may not know.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leaderships: ByShard<Leadership>,
-    /// Entries of shards that the sender leads.
+    /// Journal entries to append, for shards that the sender leads.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub appended: ByShard<AppendEntries>,
     /// Acknowledgements for shards that the receiver leads.
@@ -51,7 +54,7 @@ pub struct Batch {
     /// Consumers' committed offsets, by key.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub offsets: BTreeMap<Rc<str>, u64>,
-    /// A label for the message in Eddy's live view and player.
+    /// A short label that describes the message in the visualizations of Eddy, the test harness.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub word: Option<String>,
 }
@@ -81,14 +84,14 @@ impl Batch {
     }
 }
 
-/// Journal entries and the number of committed entries, sent from a leader to a follower.
+/// Journal entries that a leader sends to a follower, along with the number of committed entries.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct AppendEntries {
-    /// The version of the leader's leadership record at the time of sending.
+    /// The version of the leadership record that the leader had at the time of sending.
     pub version: u64,
     /// The epoch of that record.
     pub epoch: u64,
-    /// Length of the leader's journal at the beginning of the epoch.
+    /// The length of the leader's journal at the beginning of the epoch.
     pub base: usize,
     /// The journal position of the first entry in `entries`.
     pub from: usize,
@@ -97,8 +100,8 @@ pub struct AppendEntries {
     pub entries: Vec<Entry>,
     /// The number of committed entries in the leader's journal.
     pub committed: usize,
-    /// Whether a node was joining the in-sync replicas at the time of sending. Every commit then also needs that node's
-    /// acknowledgement.
+    /// Whether a node was joining the in-sync replicas at the time of sending. While a node is joining, every commit
+    /// also needs that node's acknowledgement.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joining: bool,
 }
@@ -114,13 +117,13 @@ impl AppendEntries {
 /// A follower's acknowledgement to its leader.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Ack {
-    /// The version of the leadership record that the follower knows.
+    /// The version of the follower's leadership record.
     pub version: u64,
     /// The epoch of the acknowledged journal.
     pub epoch: u64,
     /// The number of the leader's entries that the follower has replicated.
     pub position: usize,
-    /// Number of entries that the follower knows are committed.
+    /// The number of committed entries, as far as the follower knows.
     pub committed: usize,
     /// Whether the leader must resend its entries, starting at `position`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -132,6 +135,6 @@ pub struct Ack {
 pub struct ForwardedRequests {
     /// The sequence number of the first request. The remaining requests are numbered consecutively.
     pub first: u64,
-    /// The key of each request, and the client's message to append to that key's log.
+    /// The clients' `send` requests. Each consists of a key and the value to append to that key's log.
     pub requests: Vec<(Rc<str>, Value)>,
 }

@@ -1,6 +1,6 @@
 //! Step 3: append with compare-and-set, so that every message gets its own offset.
 //!
-//! A send costs at least four messages, and a poll costs two messages per log.
+//! A `send` request costs at least four network messages, and a `poll` request costs two for each log that it reads.
 
 use glomers::prelude::*;
 

@@ -1,10 +1,11 @@
-//! Beyond the challenge: replicate each message to all nodes before it is acknowledged.
+//! A step beyond the challenge: the leader replicates each message to all nodes before acknowledging the send.
 //!
 //! As in step 4, each key has a leader that assigns its offsets. A restarted leader recovers its logs from the
 //! replicas, but no send succeeds while a node is down.
 //!
-//! This is safe if only one node crashes at a time, and if no message from a crashed process arrives after its node has
-//! restarted. The hardened solution numbers each start of a node to detect such messages.
+//! This step is safe under two conditions. First, at most one node crashes at a time. Second, nothing that a node sent
+//! before a crash arrives after that node has restarted. The hardened solution detects such late arrivals by counting
+//! each node's restarts.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! Step 4: keep each log in the memory of one node, its leader. Other nodes forward requests to it.
+//! Step 4: keep each log in the memory of one node, the log's *leader*. Other nodes forward requests to the leader.
 //!
-//! **Wrong** if a leader restarts, because it has lost its logs.
+//! **Wrong** if a leader restarts, because a restart erases the leader's logs.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ impl Step for Leader {
     }
 }
 
-/// Returns the leader of a key. It depends only on a hash of the key, so all nodes agree on it.
+/// Returns the leader of a key. The result depends only on a hash of the key, so all nodes compute the same leader.
 pub(super) fn leader<'a>(key: &str, cx: &'a Context) -> &'a NodeId {
     let nodes = cx.nodes();
     &nodes[shard_of(key, nodes.len())]

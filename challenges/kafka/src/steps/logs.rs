@@ -19,7 +19,7 @@ pub type MessagesByKey = BTreeMap<Key, Vec<(u64, Value)>>;
 #[deprecated(since = "0.2.0", note = "renamed to `MessagesByKey`")]
 pub type Found = MessagesByKey;
 
-/// All logs of a node by key. The position of a message in its log is its offset.
+/// A node's logs, indexed by key. A message's offset is its position in its log.
 #[derive(Default)]
 pub struct Logs(RefCell<BTreeMap<Key, Vec<Value>>>);
 
@@ -54,8 +54,9 @@ impl Logs {
         log.skip(from as usize).cloned().collect()
     }
 
-    /// Adds consecutive messages of another node's log to this replica, starting at offset `from`. Skips messages that
-    /// are already stored. Adds nothing if `from` is past the end of the log, because that would leave a gap.
+    /// Stores consecutive messages that came from another node's log. The first message has offset `from`. Skips
+    /// messages that are already stored. Stores nothing if `from` is past the end of the log, because that would leave
+    /// a gap.
     pub(crate) fn replicate(&self, key: &Key, from: u64, msgs: Vec<Value>) {
         let mut logs = self.0.borrow_mut();
         let log = logs.entry(key.clone()).or_default();
@@ -69,7 +70,7 @@ impl Logs {
         self.0.borrow().clone()
     }
 
-    /// Reports this node's logs to Eddy's live view and player.
+    /// Reports this node's logs to the test harness, Eddy, which displays them in its visualizations.
     pub(crate) fn show(&self, cx: &Context) {
         cx.show(|| DisplayState {
             logs: self.snapshot(),

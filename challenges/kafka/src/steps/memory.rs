@@ -1,6 +1,6 @@
 //! Step 1: keep the logs in memory.
 //!
-//! **Wrong** with several nodes: each has its own logs, and they assign the same offsets.
+//! **Wrong** with several nodes: each node has its own logs, so two nodes assign the same offset to different messages.
 
 use glomers::prelude::*;
 

@@ -1,4 +1,4 @@
-//! The steps of the lesson, one file each. They implement [`Step`](node::Step).
+//! The steps of the lesson, one file each. Every step implements [`Step`](node::Step).
 
 pub mod compare_and_set;
 pub mod copies;
@@ -8,5 +8,6 @@ pub mod memory;
 pub mod node;
 pub mod read_write;
 
+// The former path of the `hardened` module, kept for backward compatibility.
 #[doc(hidden)]
 pub use crate::hardened as in_sync;

@@ -20,7 +20,7 @@ pub trait Step: 'static {
     async fn poll(&self, offsets: Offsets, logs: &Logs, cx: &Context) -> Result<MessagesByKey>;
 }
 
-/// A request from a client or another node. Only nodes send `Copy` and `Logs`.
+/// A request from a client or another node. Clients never send `Copy` or `Logs`.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -48,7 +48,7 @@ pub enum Request {
     Logs,
 }
 
-/// A reply to a client or another node. Only nodes receive `CopyOk` and `LogsOk`.
+/// A reply to a client or another node. Clients never receive `CopyOk` or `LogsOk`.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the fields are those of the workload")]
@@ -72,7 +72,7 @@ pub enum Reply {
     },
 }
 
-/// A node that stores logs according to a [`Step`].
+/// A node that delegates the storage of its logs to a [`Step`].
 pub struct StepNode<S> {
     step: S,
     logs: Logs,

@@ -1,5 +1,5 @@
-//! Runs the solutions and the lesson's steps against the adversary, a nemesis that watches the traffic and attacks the
-//! node in charge.
+//! Runs the kafka strategies against the *adversary*, a nemesis that watches the traffic and attacks the current
+//! leader. Each strategy (a `Variant`) is either a step of the lesson or a finished solution.
 
 use eddy_bench::check::log::ErrorType;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
@@ -10,8 +10,8 @@ use kafka::Variant;
 use crate::analysis;
 use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_anomaly};
 
-/// Returns a swarm (a generator of random test configurations) with a low request rate, which keeps the runs cheap. The
-/// adversary does not kill nodes, because they do not persist their state.
+/// Returns a swarm, which is a generator of random test configurations. The request rate is low, which keeps the runs
+/// cheap. This swarm excludes kills, because the nodes do not persist their state.
 fn swarm() -> Swarm {
     crate::swarm::swarm().rate(20.0..=60.0)
 }
@@ -24,14 +24,14 @@ fn run_step(config: &Configuration, step: Variant) -> Run {
 }
 
 /// Returns whether the checker rejected the run only because it had nothing to check. That happens if faults block
-/// every send.
+/// every `send` operation.
 fn is_vacuous(run: &Run) -> bool {
     let errors = analysis(run).errors();
     errors.keys().eq([&ErrorType::EmptyTransactionGraph])
 }
 
-/// Runs a step against the adversary. Duplication is excluded, because the steps would append a duplicated message
-/// twice.
+/// Asserts that a strategy survives the adversary. `traffic` says whether its nodes send messages to each other.
+/// Message duplication is disabled, because these strategies would append a duplicated message twice.
 fn assert_step_survives(step: Variant, traffic: Traffic) {
     let swarm = swarm()
         .time_limit(secs(10), secs(3))
@@ -39,7 +39,7 @@ fn assert_step_survives(step: Variant, traffic: Traffic) {
     assert_survives_unless_vacuous(swarm, traffic, is_vacuous, |config| run_step(config, step));
 }
 
-/// The kill does not come from the adversary: `crate::swarm::run` adds one at a random time.
+/// In each run, `crate::swarm::run` kills one node at a random time. The adversary itself kills no nodes.
 #[test]
 fn in_sync_strategy_survives_adversary_and_one_kill() {
     assert_survives_unless_vacuous(
@@ -55,6 +55,7 @@ fn simple_strategy_survives_adversary() {
     assert_step_survives(Variant::Simple, Traffic::BetweenNodes);
 }
 
+/// The `Copies` strategy replicates each message to all nodes.
 #[test]
 fn copies_strategy_survives_adversary() {
     assert_step_survives(Variant::Copies, Traffic::BetweenNodes);
@@ -70,7 +71,7 @@ fn compare_and_set_strategy_survives_adversary() {
     assert_step_survives(Variant::CompareAndSet, Traffic::NoneBetweenNodes);
 }
 
-/// This test lets the adversary kill nodes, because partitions alone expose no bug in any of the steps.
+/// This test lets the adversary kill nodes, because partitions alone expose no bug in any of the strategies.
 #[test]
 fn adversary_finds_data_loss_in_leader_strategy() {
     assert_finds(Swarm::of(workload::Kafka).nodes(2..=5), |config| {

@@ -11,15 +11,17 @@ use kafka::{Kafka, Settings};
 
 use crate::analysis;
 
-/// The run is so short that the message may never be polled. The test therefore ignores two errors of the checker:
-/// `Unseen` (a message was never polled) and `EmptyTransactionGraph` (there was nothing to check).
+/// One client sends a message, and another client polls once. The poll may miss the message, so the test ignores two of
+/// the checker's errors: `Unseen` (a message was never polled) and `EmptyTransactionGraph` (there was nothing to
+/// check).
 #[test]
 fn logs_stay_consistent_under_every_schedule() {
     let scope = Scope::new();
-    // Long test runs, such as `make sim`, explore a larger scope.
+    // The scope limits which schedules are explored. Long test runs, such as `make sim`, also allow one timeout per
+    // schedule.
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
     let exploration = explore(&scope, |schedule| {
-        // Disable batching.
+        // `budget` is the maximum delay that batching may add, so zero disables batching.
         let settings = Settings {
             budget: Duration::ZERO,
             ..Settings::default()

@@ -1,6 +1,6 @@
-//! Tests of behavior under faults. Acknowledged messages stay in their logs, in order and without duplicates. A
-//! *refused* send, which is one that fails with a definite error, has no effect. All sends succeed again after the
-//! faults have ended.
+//! Tests the Kafka-style log under faults. Acknowledged messages must stay in their logs, in order and without
+//! duplicates. A send that fails with a definite error is called *refused*, and must have no effect. After the faults
+//! have ended, all sends must succeed again.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use super::{
     one_replica,
 };
 
-/// Runs for 20 s, with no faults in the last 6 s. Asserts that the run is valid, so that no message was lost,
+/// Runs for 20 s, with no faults in the last 6 s. Asserts that the run is valid, which means that no message was lost,
 /// duplicated or reordered. Also asserts that all requests in the last 3 s succeed.
 fn run_and_check(nodes: usize, rate: f64, simulation: Simulation) -> Run {
     run_and_check_for(secs(20), nodes, rate, simulation)
@@ -57,8 +57,8 @@ fn two_node_partition_causes_no_loss_or_duplicates() {
     });
 }
 
-/// When the partition begins, each of the four clients can have one send in flight, whose outcome stays unknown. Later
-/// sends are refused within a second, and polls are answered.
+/// When the partition begins, each of the four clients may have one send in flight. The outcomes of these sends remain
+/// unknown. Later sends are refused within a second, while polls still succeed.
 #[test]
 fn send_without_a_reachable_leader_is_refused_within_a_second() {
     for_each_seed(|seed| {
@@ -96,7 +96,8 @@ fn one_way_partition_causes_no_loss_or_duplicates() {
     });
 }
 
-/// Three seconds after the leader is cut off, all requests to the other nodes succeed again.
+/// Each node is the leader for some of the keys, so it does not matter which node is isolated. Three seconds after the
+/// partition begins, all requests to the other nodes succeed again.
 #[test]
 fn majority_replaces_an_isolated_leader() {
     for_each_seed(|seed| {
@@ -137,7 +138,7 @@ fn acknowledged_messages_survive_a_leader_crash() {
     }
 }
 
-/// Pauses are dangerous because a leader that resumes still acts as the leader, although it may have been replaced.
+/// Pauses are dangerous because a paused leader may be replaced. When it resumes, it still acts as the leader.
 #[test]
 fn pauses_cause_no_loss_or_duplicates() {
     for nodes in [2, 3] {
@@ -163,8 +164,9 @@ fn lost_duplicated_and_reordered_messages_are_tolerated() {
     });
 }
 
-/// `n2` and then `n0` are paused, so `n1` suspects both and takes over. `n1` is killed before another node can join it
-/// as an in-sync replica. No acknowledged message may be lost, because the paused replicas have all committed entries.
+/// First `n2` is paused, and then `n0`. `n1` suspects that both have failed, and takes over as leader. It is then
+/// killed before any other node is back in sync with it. Acknowledged messages must survive, because `n0` and `n2`
+/// still store every committed entry.
 #[test]
 fn leader_crash_during_takeover_loses_no_acks() {
     for_each_seed(|seed| {
@@ -182,7 +184,7 @@ fn leader_crash_during_takeover_loses_no_acks() {
 /// Time from the start of one wave of faults to the next.
 const WAVE_PERIOD: Duration = secs(10);
 
-/// The part of each wave in which faults happen. The remainder lets a killed node catch up.
+/// Faults happen only during this initial part of each wave. The rest of the wave gives a killed node time to catch up.
 const FAULT_PERIOD: Duration = secs(6);
 
 /// Adds three waves of faults. Each wave has one kill, two partitions and one pause, all at random times.
@@ -204,8 +206,9 @@ fn with_fault_waves(seed: Seed, simulation: Simulation) -> Simulation {
     })
 }
 
-/// Checks the guarantee in DESIGN.md: any one node may be killed, whatever other faults occur. Another node may be
-/// killed after four seconds without faults.
+/// Checks the guarantee in DESIGN.md: no acknowledged message is lost as long as only one node is killed at a time,
+/// whatever other faults occur. Here, about four quiet seconds between waves let each killed node recover before the
+/// next kill.
 #[test]
 fn combined_faults_cause_no_loss_or_duplicates() {
     for nodes in [3, 5] {
@@ -224,8 +227,8 @@ fn combined_faults_cause_no_loss_or_duplicates() {
     }
 }
 
-/// All in-sync replicas are killed at once. The guarantee in DESIGN.md does not cover this case, and messages are lost.
-/// After the restart all sends are refused, so that no offset is reused.
+/// All in-sync replicas are killed at once. Acknowledged messages are lost, which DESIGN.md permits in this case. The
+/// restarted nodes must refuse all sends, so that no offset is reused.
 #[test]
 fn full_cluster_crash_does_not_reuse_offsets() {
     for nodes in [2, 3] {
@@ -246,8 +249,8 @@ fn full_cluster_crash_does_not_reuse_offsets() {
     }
 }
 
-/// Asserts that the run has no errors other than lost messages, which rules out reused offsets. Also asserts that sends
-/// were refused within a second.
+/// Asserts that the checker reported no errors other than lost messages. In particular, no offset was reused. Also
+/// asserts that each refusal took at most a second.
 fn assert_only_loss_errors(run: &Run) {
     assert!(run.failure().is_none());
     let errors: Vec<_> = analysis(run).errors().keys().collect();
@@ -261,7 +264,7 @@ fn assert_only_loss_errors(run: &Run) {
     assert_refusals_are_prompt(run);
 }
 
-/// With one replica, a partition blocks only the sends that have to cross it.
+/// If each key has only one replica, a partition blocks only the sends whose key is stored on the other side.
 #[test]
 fn single_replica_serves_both_halves_of_a_partition() {
     for_each_seed(|seed| {
@@ -280,8 +283,8 @@ fn single_replica_serves_both_halves_of_a_partition() {
     });
 }
 
-/// With one replica, the messages of a killed leader are lost. Its keys stay unavailable after the restart, so that no
-/// offset is reused.
+/// If each key has only one replica, killing a node loses the messages that the node stored. The node's keys stay
+/// unavailable after it restarts, so that no offset is reused.
 #[test]
 fn single_replica_crash_does_not_reuse_offsets() {
     for_each_seed(|seed| {

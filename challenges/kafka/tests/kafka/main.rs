@@ -1,5 +1,5 @@
-//! Integration tests of the challenges' targets ([`official`]), of faults ([`faults`], [`swarm`]), of the lesson's
-//! steps ([`steps`]), and of the command line ([`options`]).
+//! Integration tests. They cover the official Kafka challenges ([`official`]), behavior under faults ([`faults`],
+//! [`swarm`]), the lesson's step-by-step solutions ([`steps`]), and the command line ([`options`]).
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -36,7 +36,8 @@ fn cluster_with(settings: Settings, seed: Seed, nodes: usize) -> Simulation {
     Simulation::new(seed).nodes(nodes, move |cx: &Context| Kafka::new(cx, settings))
 }
 
-/// Returns settings under which a message is acknowledged as soon as its leader has it.
+/// Returns settings with a replication factor of 1, so the leader acknowledges a message without waiting for a
+/// follower.
 fn one_replica() -> Settings {
     Settings {
         replicas: 1,
@@ -57,8 +58,8 @@ fn analysis(run: &Run) -> &LogAnalysis {
     analysis.expect("the workload is kafka")
 }
 
-/// Returns the invocation and completion of every client request. The workload's `crash` operations are excluded,
-/// because they simulate the crash of a client.
+/// Returns the invocation and completion of every client request. Skips the workload's `crash` operations, which only
+/// simulate a client crash and are not requests.
 fn requests(run: &Run) -> impl Iterator<Item = (&Operation, &Operation)> {
     let pairs = run.history().pairs();
     let pairs = pairs.filter(|(invocation, _)| invocation.is_client() && invocation.f != "crash");
@@ -99,7 +100,7 @@ fn node_of(operation: &Operation, nodes: usize) -> usize {
     }
 }
 
-/// Asserts that a request succeeded if it was sent to one of `target_nodes` between the times `from` and `to`.
+/// Asserts that every request that was sent to one of `target_nodes` in the time range `from..to` succeeded.
 fn assert_all_ok(run: &Run, nodes: usize, target_nodes: &[usize], from: Duration, to: Duration) {
     let window = from..to;
     let mut count = 0;
@@ -112,7 +113,7 @@ fn assert_all_ok(run: &Run, nodes: usize, target_nodes: &[usize], from: Duration
     assert!(count > 50, "only {count} operations began in {window:?}");
 }
 
-/// Asserts that every definite failure of a send was reported within a second.
+/// Asserts that every refused `send` (one that failed with a definite error) completed within a second.
 fn assert_refusals_are_prompt(run: &Run) {
     for (invocation, completion) in requests(run) {
         if completion.kind == Kind::Fail && completion.f == "send" {

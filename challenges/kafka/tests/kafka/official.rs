@@ -1,4 +1,8 @@
-//! Tests of the challenges, with their official options and this project's targets.
+//! Runs Fly.io's Kafka challenges (5a to 5c) with their official options, and checks this project's performance
+//! targets.
+//!
+//! `latency_of("send", 0.99)` is the 99th percentile of the `send` latencies. The *realtime lag* of a poll measures how
+//! stale the poll's result is.
 
 use eddy_bench::simulation::{Simulation, for_each_seed, for_seeds, ms, secs};
 use glomers::Context;
@@ -9,7 +13,8 @@ use eddy_bench::history::Kind;
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Run};
 
-/// Returns a load at the challenges' rate of 1,000 ops/s. It lasts just long enough to measure messages and latency.
+/// Returns a client workload at the official rate of 1,000 ops/s. It runs just long enough to measure the message count
+/// and the latency.
 fn full_load(nodes: usize) -> Load {
     load(nodes, 1000.0).time_limit(secs(8))
 }
@@ -32,7 +37,7 @@ fn single_node_sends_no_messages() {
     });
 }
 
-/// Challenges 5b and 5c: two nodes. Acknowledged messages are stored on both nodes.
+/// Challenges 5b and 5c: two nodes. A `send` is acknowledged once both nodes have stored its record.
 #[test]
 fn two_nodes_meet_message_and_latency_targets() {
     for_each_seed(|seed| {
@@ -45,7 +50,7 @@ fn two_nodes_meet_message_and_latency_targets() {
     });
 }
 
-/// Challenges 5b and 5c, with messages acknowledged as soon as the leader has them.
+/// Challenges 5b and 5c without waiting for a follower. A `send` is acknowledged once the leader has stored its record.
 #[test]
 fn single_replica_meets_lower_message_target() {
     for_each_seed(|seed| {
@@ -69,7 +74,7 @@ fn three_and_five_nodes_meet_latency_targets() {
     }
 }
 
-/// At a low rate there is nothing to batch with, so requests are not delayed.
+/// At a low rate, a request usually arrives alone, so the node does not delay it for batching.
 #[test]
 fn send_without_concurrent_requests_does_not_wait() {
     for_seeds(2, |seed| {
@@ -79,7 +84,7 @@ fn send_without_concurrent_requests_does_not_wait() {
     });
 }
 
-/// Slow replies are not mistaken for failed nodes.
+/// A node that replies slowly is not suspected of having failed, so no request is refused.
 #[test]
 fn slow_links_cause_no_refusals() {
     for_seeds(3, |seed| {

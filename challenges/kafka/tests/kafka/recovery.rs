@@ -12,8 +12,8 @@ use crate::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // `recovery` bounds the time from the end of a fault until full service. `failover` bounds the time until a
-    // majority serves requests while a minority is down or cut off.
+    // After a fault ends, the whole cluster must serve requests again within `recovery`. If a minority of the nodes is
+    // down or cut off, the majority must serve requests again within `failover`.
     let bounds = Bounds {
         recovery: secs(3),
         failover: secs(4),
@@ -24,7 +24,7 @@ fn cluster_recovers_from_outages_within_time_bounds() {
     }
 }
 
-/// A round trip takes 1.2 s, and the runtime's default timeout for a call is 1 s.
+/// With a latency of 600 ms, a round trip takes 1.2 s. That exceeds the default RPC timeout of 1 s.
 #[test]
 fn sends_succeed_even_if_round_trips_exceed_the_call_timeout() {
     let run = crate::cluster(1.into(), 2)
@@ -39,7 +39,7 @@ fn deeply_nested_message_is_rejected() {
     for variant in [Variant::Simple, Variant::InSync] {
         let make_node = move |cx: &Context| variant.node(cx);
         let mut node = ControlledNode::start("n0", &["n0"], make_node).expect("the node starts");
-        // Up to 100 levels are accepted. Error code 12 means a malformed request.
+        // A message may have up to 100 levels of nested arrays. Error code 12 means "malformed request".
         for (depth, expected_code) in [(100, None), (101, Some(12)), (125, Some(12))] {
             let msg = (0..depth).fold(json!(0), |inner, _| json!([inner]));
             node.send(

@@ -1,4 +1,4 @@
-//! Tests of the one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+//! Tests the one-file solution, `Variant::Simple`. To try more seeds, set `EDDY_SEEDS`, for example to 200.
 
 use eddy_bench::history::Kind;
 use eddy_bench::net::{EventKind, Latency};
@@ -60,7 +60,9 @@ fn offsets_committed_during_a_partition_reach_every_node() {
 
 #[test]
 fn messages_survive_random_faults_except_kills_and_duplication() {
-    // A swarm generates a random cluster, load and set of faults from each seed.
+    // A swarm generates a random test configuration from each seed: a cluster, a load and a set of faults. Each run
+    // here lasts 12 s, and the last 4 s are free of faults. The test tries three seeds, and injects neither
+    // kills nor duplicate messages.
     let swarm = Swarm::of(workload::Kafka)
         .nodes(2..=5)
         .rate(50.0..=200.0)

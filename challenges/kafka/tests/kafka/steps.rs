@@ -1,4 +1,5 @@
-//! Tests that each step of the lesson succeeds and fails as the lesson describes.
+//! Tests that each step of the lesson behaves as the lesson describes, including the step's known bugs. Each step is
+//! one strategy (a `Variant`) for implementing the logs.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,14 +17,15 @@ use serde_json::{Value, json};
 
 use super::{analysis, load, requests};
 
-/// Creates a cluster with 1 ms of latency. Without latency, no other event could occur between a request and its reply.
+/// Creates a cluster with 1 ms of latency. With zero latency, a reply would follow its request immediately, and no
+/// other event could occur in between.
 fn cluster(seed: Seed, nodes: usize, strategy: Variant) -> Simulation {
     Simulation::new(seed)
         .nodes(nodes, move |cx: &Context| strategy.node(cx))
         .latency(Latency::constant(ms(1)))
 }
 
-/// Runs a shortened version of challenges 5a to 5c.
+/// Runs 1,000 operations per second for 2 s. This is a shortened version of Fly.io's challenges 5a to 5c.
 fn run_without_faults(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     let load = load(nodes, 1000.0).time_limit(secs(2));
     cluster(seed, nodes, strategy).run(load)
@@ -72,7 +74,7 @@ fn later_steps_are_valid_on_two_nodes() {
     }
 }
 
-/// Maelstrom's checker crashes if all polls of a key return an empty list.
+/// A poll must not return an empty list for a key, because Maelstrom's checker crashes if all polls of that key do so.
 #[test]
 fn poll_omits_keys_without_messages() {
     let poll = r#"{"at": 1, "do": "request", "node": "n0", "body": {"type": "poll", "offsets": {"a": 0}}}"#;
@@ -111,7 +113,8 @@ fn run_with_kill(seed: Seed, strategy: Variant, downtime: Duration) -> Run {
     run
 }
 
-/// Returns how many sends were acknowledged from 1.5 s after the kill until the restart, given a downtime of 4 s.
+/// Returns how many sends were acknowledged between 3.5 s and 6 s. The run must have a downtime of 4 s, so that this
+/// window starts 1.5 s after the kill and ends at the restart.
 fn sends_acked_during_outage(run: &Run) -> usize {
     let completions = requests(run).map(|(_, completion)| completion);
     let sends =
@@ -122,7 +125,7 @@ fn sends_acked_during_outage(run: &Run) -> usize {
         .count()
 }
 
-/// The node restarts almost immediately, so that clients keep using its logs.
+/// The killed node restarts almost immediately, so that clients keep using the logs that it leads.
 #[test]
 fn leader_strategy_loses_logs_on_kill() {
     for_seeds(1, |seed| {
@@ -136,6 +139,7 @@ fn leader_strategy_loses_logs_on_kill() {
     });
 }
 
+/// The `Copies` strategy replicates each message to all nodes before it acknowledges the send.
 #[test]
 fn copies_strategy_keeps_logs_but_blocks_sends_during_outage() {
     for_seeds(1, |seed| {

@@ -6,8 +6,10 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use kafka::{Kafka, Settings};
 
-/// Returns a swarm (a generator of random test configurations) without kills. The solution tolerates only one crash at
-/// a time, so [`run`] adds a single kill instead.
+/// Returns a swarm (a generator of random test configurations) that never kills nodes. The solution tolerates only one
+/// killed node at a time, so [`run`] adds a single kill of its own.
+///
+/// Each run lasts 20 s, and the last 6 s are free of faults.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Kafka)
         .nodes(2..=5)
@@ -18,6 +20,7 @@ pub fn swarm() -> Swarm {
         .without(&[FaultKind::Kill])
 }
 
+/// Runs the solution in the given configuration. One node is killed at a random time, and restarts a second later.
 pub fn run(config: &Configuration) -> Run {
     let settings = Settings::default();
     let kill_at = ms(config.rng().random_range(0..12_000));

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-/// A monotonic clock. Its rate is 1 unless a test makes it run fast or slow. The lease strategy requires clock rates to
-/// differ by at most 1%, and tests use other rates to check that limit.
+/// A monotonic clock. Its rate is 1 unless a test makes it run fast or slow. Leader leases are safe only if the nodes'
+/// clock rates are within 1% of each other. Tests vary the rates to check that limit.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,
@@ -26,7 +26,8 @@ impl Clock {
         self.start.elapsed().mul_f64(self.rate)
     }
 
-    /// Sleeps until this clock reaches `deadline`, or for an hour if that is sooner.
+    /// Sleeps until this clock reaches `deadline`, but for at most one hour. A caller with a later deadline must sleep
+    /// again.
     pub async fn sleep_until(&self, deadline: Duration) {
         let deadline = deadline.min(self.now() + Duration::from_secs(3600));
         // Round up, so that the clock has reached `deadline` when the sleep ends.

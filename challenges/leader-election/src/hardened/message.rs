@@ -1,4 +1,5 @@
-//! The messages between voters. Any of them may be lost, duplicated, delayed and reordered.
+//! The messages that nodes exchange to elect a leader and renew its lease. Any message may be lost, duplicated, delayed
+//! or reordered.
 
 use raft::Note;
 use serde::{Deserialize, Serialize};
@@ -11,8 +12,8 @@ pub struct Envelope {
     /// The packet.
     #[serde(flatten)]
     pub packet: Packet,
-    /// Piggybacked data for [`Admission`](raft::Admission), the protocol that decides when a node with an empty disk
-    /// may vote.
+    /// Piggybacked data for [`Admission`](raft::Admission). That protocol decides when a node with an empty disk may
+    /// vote. Such a node may have forgotten an earlier vote.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admission: Option<Note>,
 }
@@ -29,36 +30,37 @@ impl From<Packet> for Envelope {
 /// A message and its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packet {
-    /// The proposed term in a pre-vote request or grant, and the sender's current term in all other messages.
+    /// The sender's current term. The exceptions are `PreVote` and `PreVoteGranted`, which carry the term that the
+    /// candidate proposes.
     pub term: Term,
     /// The message.
     pub message: Message,
 }
 
-/// The requests and replies of an election and of a lease.
+/// A request or reply that is used to elect a leader or to renew its lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    /// Asks whether the receiver would vote for the sender in this term. A pre-vote does not start the term.
+    /// Asks whether the receiver would vote for the sender in the packet's term. A pre-vote does not start that term.
     PreVote,
-    /// The sender would vote for the receiver.
+    /// Replies to `PreVote`: the sender would vote for the receiver.
     PreVoteGranted,
-    /// The sender asks for the receiver's vote in this term.
+    /// Asks for the receiver's vote in the packet's term.
     Vote,
-    /// Grants the vote, which the sender has persisted.
+    /// Grants the vote. The sender has already persisted it.
     VoteGranted,
-    /// The sender leads and asks for its lease to be renewed.
+    /// Asks the receiver to renew the sender's lease. Only the leader sends this message.
     Renew {
         /// The send time, in microseconds on the leader's clock. Only the leader interprets it.
         sent_at_micros: u64,
         /// Whether the receiver should reply with [`Renewed`](Self::Renewed).
         reply: bool,
     },
-    /// Acknowledges a renewal. The sender will not vote for another node for slightly longer than the lease.
+    /// Acknowledges a renewal. The sender promises not to vote for another node until slightly after the lease expires.
     Renewed {
         /// The send time of the acknowledged renewal, echoed unchanged.
         sent_at_micros: u64,
     },
-    /// Rejects a request with a stale term.
+    /// Rejects a request because its term is stale.
     Refused,
 }

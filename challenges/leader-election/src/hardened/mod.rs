@@ -1,11 +1,12 @@
-//! Step 4, the solution: a majority elects a leader for a bounded time.
+//! The solution (step 4 of the lesson): a majority elects a leader. The leader holds a *lease*, which expires after a
+//! fixed time.
 //!
-//! A leader claims leadership only while its lease is valid on its own monotonic clock. A majority of voters
-//! refuses to elect another node before the lease expires. The only assumption is that the rates of monotonic
-//! clocks differ by at most 1% ([`CLOCK_RATE_ERROR`]). Wall clocks are not used.
+//! A leader claims leadership only while its lease is valid according to its own monotonic clock. Until the lease
+//! expires, a majority of the nodes refuses to vote for another node. The only assumption is that the rates of the
+//! nodes' monotonic clocks differ by at most 1% ([`CLOCK_RATE_ERROR`]). Wall clocks are not used.
 //!
-//! [`Elector`] implements the algorithm. [`Lease`] drives it on the node runtime, and persists the term and the vote in
-//! the `raft` crate's write-ahead log.
+//! [`Elector`] implements the algorithm. [`Lease`] is the node that runs it. The node sends the elector's messages, and
+//! persists the term and the vote in the `raft` crate's write-ahead log.
 
 pub(crate) mod clock;
 mod elector;
@@ -25,24 +26,26 @@ pub use timing::{CLOCK_RATE_ERROR, Timing};
 use crate::{Clock, Term};
 use message::{Envelope, Packet};
 
-/// The log size above which the log is rewritten with only the latest term and vote. It corresponds to about a thousand
-/// elections.
+/// When the write-ahead log exceeds this size, it is rewritten to hold only the latest term and vote. The log reaches
+/// this size after about a thousand elections.
 const MAX_LOG_BYTES: u64 = 64 * 1024;
 
-/// A node that takes part in lease-based leader election.
+/// The node for `--strategy lease`. It takes part in lease-based leader election.
 pub struct Lease {
     elector: RefCell<Elector>,
-    /// The admission filter, which keeps a node with an empty disk from voting until that is safe.
+    /// A filter on the elector's messages. A node with an empty disk may have forgotten an earlier vote, so the filter
+    /// keeps such a node from voting until voting is safe again.
     admission: RefCell<Admission<Elector>>,
-    /// The write-ahead log, until `run` takes it.
+    /// The write-ahead log, or `None` after `run` has taken it.
     wal: Cell<Option<Wal>>,
-    /// The term on disk. Replies to clients never contain a later term, because a crash could lose it.
+    /// The term that is stored on disk. Replies to clients never contain a later term, because the node could forget
+    /// that term in a crash.
     durable_term: Cell<Term>,
     state_changed: Notify,
     clock: Clock,
 }
 
-/// The command type of the write-ahead log. It is empty, because only terms and votes are logged.
+/// The command type of the write-ahead log. The enum has no variants, because only terms and votes are logged.
 #[derive(Clone, Serialize, Deserialize)]
 enum NoCommand {}
 
@@ -59,7 +62,7 @@ enum Outgoing {
 }
 
 impl Lease {
-    /// Creates a node with the term and the vote that are on its disk.
+    /// Creates a node, and restores its term and vote from `disk`.
     ///
     /// # Errors
     ///
@@ -78,7 +81,7 @@ impl Lease {
         let vote = (term, persistent.voted_for.map(NodeId::from));
         let seed = cx.rng().random();
         let elector = Elector::new(id, cx.nodes(), timing, seed, vote, clock.now());
-        // The log stores one admission state per Raft group. This node uses only group 0.
+        // The write-ahead log stores one admission state per Raft group. This node uses only group 0.
         let admission = elector.admission(wal.admission_state(0).cloned(), seed);
         Ok(Self {
             admission: RefCell::new(admission),
@@ -90,7 +93,8 @@ impl Lease {
         })
     }
 
-    /// Returns the current leader and its term. The caller must reply immediately, before the lease can expire.
+    /// Returns the current leader and its term, or `None` if no leader is known. The caller must reply to the client
+    /// immediately, because the lease could expire during any delay.
     pub(crate) fn leader(&self) -> Option<(NodeId, Term)> {
         let current_leader = self.elector.borrow().leader(self.clock.now());
         current_leader.filter(|(_, term)| *term <= self.durable_term.get())
@@ -112,7 +116,7 @@ impl Lease {
 
     /// Runs the node. Call this from `Node::background`.
     pub(crate) async fn run(&self, cx: &Context) {
-        let wal = self.wal.take().expect("a node is run once");
+        let wal = self.wal.take().expect("`run` is called only once");
         if let Err(e) = self.run_event_loop(cx, wal).await {
             // The content of the disk is now unknown, so the node must not vote or lead again.
             cx.fail(Error::crash(format!("the disk failed: {e}")));
@@ -158,8 +162,8 @@ impl Lease {
         }
     }
 
-    /// Fires expired timers and returns the resulting output. Also stages the node's admission state for the next write
-    /// to `wal`.
+    /// Fires expired timers and returns the resulting output. Also passes the admission filter's state to `wal`, which
+    /// persists the state with its next write.
     fn tick(&self, cx: &Context, wal: &mut Wal) -> FilteredOutput {
         let now = self.clock.now();
         let (mut elector, mut admission) = (self.elector.borrow_mut(), self.admission.borrow_mut());
@@ -181,9 +185,9 @@ impl Lease {
     }
 }
 
-/// An [`Output`] whose messages have been filtered by [`Admission`], which decides when a node with an empty disk may
-/// vote.
+/// An [`Output`] whose messages have passed through the [`Admission`] filter.
 struct FilteredOutput {
+    /// The term and the candidate that the node voted for, if they must be written to disk.
     vote: Option<(Term, Option<NodeId>)>,
     messages: Vec<Outbound<Packet>>,
 }

@@ -1,20 +1,21 @@
-//! The protocol's timeouts and intervals, all derived from the lease duration.
+//! The timeouts and intervals of the leader election protocol. All of them are derived from the lease duration.
 
 use std::time::Duration;
 
-/// The largest relative difference between the clock rates of two nodes that leases tolerate: 1%.
+/// The maximum relative difference between two nodes' clock rates: 1%. Leases are safe only within this limit.
 ///
-/// Ordinary crystals differ by at most 0.02%, and ntpd adjusts the rate by at most 0.05%. The chrony daemon may adjust
-/// the rate by 8.3% unless its `maxslewrate` is lowered.
+/// Ordinary quartz clocks differ by at most 0.02%, and ntpd adjusts a clock's rate by at most 0.05%. However, chrony
+/// may adjust the rate by 8.3%, which exceeds the limit, so its `maxslewrate` setting must be lowered.
 pub const CLOCK_RATE_ERROR: f64 = 0.01;
 
 /// The protocol's timeouts and intervals.
 #[derive(Clone, Debug)]
 pub struct Timing {
-    /// How long a leader may lead after sending a renewal that a majority acknowledged. Measured on the leader's clock.
+    /// How long a lease lasts, measured on the leader's clock. The lease starts when the leader sends a renewal, and is
+    /// valid once a majority has acknowledged that renewal.
     pub lease: Duration,
-    /// How long a voter refuses to vote for another node after receiving a renewal. Measured on the voter's
-    /// clock. It exceeds the lease by [`CLOCK_RATE_ERROR`].
+    /// How long a voter's promise lasts on the voter's clock. After receiving a renewal, the voter promises not to vote
+    /// for another node. The promise is 1% ([`CLOCK_RATE_ERROR`]) longer than the lease.
     pub promise: Duration,
     /// The interval between renewals. A shorter interval costs more messages, and a longer one leaves less
     /// time for a round trip before the lease expires.
@@ -22,20 +23,21 @@ pub struct Timing {
     /// How long the leader waits for a majority to acknowledge a renewal. It then resends the renewal to
     /// every voter that has not replied.
     pub retry_interval: Duration,
-    /// The minimum time that a candidate waits for a majority. A voter that grants a vote or pre-vote postpones its own
-    /// candidacy for the same time. Random jitter of up to the same duration is added.
+    /// The minimum time that a candidate waits for a majority. The actual wait is random, and up to twice as long. A
+    /// voter that grants a vote or a pre-vote waits in the same way before it becomes a candidate itself.
     pub election_timeout: Duration,
-    /// The delay between the candidacies of successive nodes after a lease has expired. It exceeds the network latency,
-    /// so that the first candidate's request arrives before the next node becomes a candidate.
+    /// After a lease expires, the nodes become candidates one at a time, with this delay between them. The delay
+    /// exceeds the network latency, so that the first candidate's request reaches the next node before that node
+    /// becomes a candidate too.
     pub stagger: Duration,
 }
 
 impl Timing {
     /// Derives all timeouts and intervals from a lease duration.
     ///
-    /// With a 1 s lease, renewals every 0.7 s cost less than two messages per node per second in a five-node
-    /// cluster. The remaining 0.3 s allow two attempts, so a lease survives a lost message if round trips
-    /// take up to about 0.15 s.
+    /// For example, a 1 s lease is renewed every 0.7 s. In a five-node cluster, that costs fewer than two messages per
+    /// node per second. The remaining 0.3 s of the lease leave time for two renewal attempts. The lease therefore
+    /// survives one lost message, as long as a round trip takes at most about 0.15 s.
     pub fn of_lease(lease: Duration) -> Self {
         Self {
             lease,

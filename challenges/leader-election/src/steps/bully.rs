@@ -1,10 +1,13 @@
-//! Step 2, the Bully algorithm (Garcia-Molina, 1982): the live node with the highest id becomes the leader, which the
-//! paper calls the *coordinator*. **Wrong**: a partitioned coordinator keeps leading after its successor is elected.
+//! Step 2 of the lesson: the Bully algorithm (Garcia-Molina, 1982). The live node with the highest ID becomes the
+//! leader. The paper calls the leader the *coordinator*. This step is **wrong**: a partition can isolate the
+//! coordinator, which then keeps leading after its successor is elected.
 //!
-//! A node that suspects the coordinator sends ELECTION to all higher ids. If none of them answers OK in time, it
-//! becomes the coordinator and announces itself to all lower ids. If a higher node does answer, that node takes over
-//! the election. The paper assumes that a node that does not answer in time has crashed. If that assumption is false,
-//! the algorithm elects a second coordinator while the first is still active.
+//! When a node suspects that the coordinator has crashed, it sends ELECTION to all *higher* nodes (nodes with higher
+//! IDs). If no higher node answers OK in time, the sender becomes the coordinator and announces this to all lower
+//! nodes. If a higher node does answer, that node takes over the election.
+//!
+//! The paper assumes that only crashed nodes fail to answer in time. If that assumption is false, the algorithm can
+//! elect a new coordinator while the old coordinator is still active.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,28 +18,30 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::{Term, next_wall_clock_term, positions};
 
-/// The period of the coordinator's heartbeats.
+/// The interval between the coordinator's heartbeats.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// How long a node waits for a heartbeat before it suspects its coordinator. It covers two missed heartbeats. It also
-/// equals the lease duration of [`Lease`](crate::Lease), so that both strategies detect a crash about equally fast.
+/// How long a node waits for a heartbeat before it suspects its coordinator. In this time, the node misses two
+/// heartbeats. The [`Lease`](crate::Lease) strategy uses a lease of the same length, so both strategies detect a crash
+/// about equally fast.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
 /// How long a node waits for an OK before it assumes that all higher nodes have crashed.
 pub const OK_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// How long a node waits for a coordinator to announce itself after an OK. The node then starts another election.
+/// After receiving an OK, a node waits this long for a new coordinator. If none announces itself, the node starts
+/// another election.
 pub const COORDINATOR_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The messages of the algorithm.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "bully", rename_all = "snake_case")]
 pub enum Message {
-    /// The sender holds an election. Sent to all higher ids.
+    /// The sender is starting an election. Sent to all higher nodes.
     Election,
-    /// A higher node is alive and takes over the election.
+    /// The reply to `Election`: the sender is alive and takes over the election.
     Ok,
-    /// The sender is the coordinator. Sent to all lower ids.
+    /// The sender is the coordinator. Sent to all lower nodes.
     Coordinator {
         /// The coordinator's term.
         term: Term,
@@ -54,7 +59,7 @@ enum Outgoing {
     Bully(Message),
 }
 
-/// The phase of a node, and the time at which that phase ends.
+/// A node's current phase. Each phase has a deadline, at which the node acts.
 #[derive(Debug)]
 enum Phase {
     /// The node is the coordinator, and sends its next heartbeat at `deadline`.
@@ -73,7 +78,7 @@ enum Phase {
 
 /// A node that runs the Bully algorithm.
 pub struct Bully {
-    /// Each node's position in the node list. A later position counts as a higher id.
+    /// Each node's position in the node list. A later position counts as a higher ID.
     positions: BTreeMap<NodeId, usize>,
     /// This node's position.
     position: usize,
@@ -87,8 +92,8 @@ struct State {
 }
 
 impl Bully {
-    /// Creates a node that begins an election as soon as it [runs](Self::run), as a restarted node
-    /// must.
+    /// Creates a node that begins an election as soon as [`run`](Self::run) starts. The algorithm requires an election
+    /// whenever a node restarts.
     pub fn new(cx: &Context) -> Self {
         let positions = positions(cx);
         Self {
@@ -138,7 +143,7 @@ impl Bully {
             (Message::Coordinator { term }, _) if is_sender_higher => {
                 state.follow_coordinator(sender, term)
             }
-            // Follow this coordinator unless a higher one is known.
+            // The sender is a coordinator. Follow it, unless this node already follows a higher coordinator.
             (Message::Heartbeat { term }, phase) if is_sender_higher => {
                 let knows_higher_coordinator = match phase {
                     Phase::Following { coordinator, .. } => self.positions[coordinator] > position,
@@ -148,7 +153,7 @@ impl Bully {
                     state.follow_coordinator(sender, term);
                 }
             }
-            // A lower node claims to be the coordinator, so this node deposes it with an election.
+            // A lower node claims to be the coordinator. Start an election to replace it.
             (
                 Message::Coordinator { term } | Message::Heartbeat { term },
                 Phase::Coordinating { .. } | Phase::Following { .. },
@@ -172,6 +177,7 @@ impl Bully {
                 (state.phase.deadline(), state.highest_term)
             };
             let is_electing = leader.is_none();
+            // Report this node's role for visualizations of the run.
             crate::show(cx, leader, term, is_electing);
             tokio::select! {
                 biased;
@@ -197,7 +203,7 @@ impl Bully {
         }
     }
 
-    /// Sends ELECTION to all higher ids. The highest node becomes the coordinator at once.
+    /// Sends ELECTION to all higher nodes. If there are none, becomes the coordinator at once.
     fn hold_election(&self, state: &mut State, cx: &Context) {
         let higher_nodes = &cx.nodes()[self.position + 1..];
         if higher_nodes.is_empty() {
@@ -210,7 +216,7 @@ impl Bully {
         }
     }
 
-    /// Becomes the coordinator, and sends COORDINATOR to all lower ids.
+    /// Becomes the coordinator, and sends COORDINATOR to all lower nodes.
     fn become_coordinator(&self, state: &mut State, cx: &Context) {
         let term = next_wall_clock_term(cx, state.highest_term);
         state.highest_term = term;

@@ -1,10 +1,11 @@
-//! Steps 1 and 3: the first live node in the node list leads.
+//! Steps 1 and 3 of the lesson: the leader is the first live node in the cluster's list of nodes.
 //!
-//! Every node sends heartbeats to all other nodes, and suspects those that it has not heard from recently. Step 1 is
-//! **wrong**: each side of a partition has its own first live node.
+//! Every node sends heartbeats to all other nodes. A node considers a peer *live* if it has recently heard from that
+//! peer. Step 1 is **wrong**: each side of a partition has its own first live node.
 //!
-//! In step 3, a node recognizes a leader only while it hears from a quorum. That is still **wrong**: in an asymmetric
-//! partition, a leader can receive heartbeats from a quorum while its own heartbeats are lost.
+//! In step 3, a node recognizes a leader only while it hears from a majority of the nodes. That is still **wrong**: in
+//! an asymmetric partition, a leader can hear from a majority while its own heartbeats are lost. The other nodes then
+//! choose a second leader.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -17,13 +18,13 @@ use crate::{Term, next_wall_clock_term};
 /// The interval at which every node sends heartbeats to all other nodes.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// How long a node waits for a peer's heartbeat before it suspects the peer.
+/// How long a node waits for a peer's heartbeat before it suspects that the peer has crashed.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(1000);
 
 /// A periodic message that shows that its sender is alive.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Heartbeat {
-    /// The sender's term, if it leads.
+    /// The sender's term, or `None` if the sender is not the leader.
     pub term: Option<Term>,
 }
 
@@ -39,27 +40,29 @@ pub struct FirstLive {
 }
 
 struct State {
-    /// How many nodes, including this one, must be live for this node to recognize a leader.
+    /// This node recognizes a leader only if at least this many nodes are live, counting this node itself.
     quorum: usize,
-    /// The last heartbeat of every other node, and the time at which it arrived.
+    /// Each peer's last heartbeat, with its arrival time.
     last_heartbeats: BTreeMap<NodeId, (Instant, Heartbeat)>,
-    /// This node's term while it leads.
+    /// This node's term, or `None` if this node is not the leader.
     term: Option<Term>,
+    /// The highest term that this node has started or seen in a heartbeat.
     highest_term: Term,
 }
 
 impl FirstLive {
-    /// Creates a node that considers all others live at first.
+    /// Creates a node for step 1, which recognizes a leader even if it hears from no other node.
     pub fn new(cx: &Context) -> Self {
         Self::with_quorum(cx, 1)
     }
 
-    /// Creates a node of step 3, which recognizes a leader only while it hears from a quorum.
+    /// Creates a node for step 3, which recognizes a leader only while it hears from a quorum.
     pub fn with_majority(cx: &Context) -> Self {
         Self::with_quorum(cx, cx.nodes().len() / 2 + 1)
     }
 
     fn with_quorum(cx: &Context, quorum: usize) -> Self {
+        // All peers count as live at first, as if each had just sent a heartbeat.
         let initial_entry = (Instant::now(), Heartbeat { term: None });
         let peers = cx.peers().iter().cloned();
         Self {
@@ -72,8 +75,8 @@ impl FirstLive {
         }
     }
 
-    /// Returns the first live node and its term. Returns `None` if that node has not started a term yet, or
-    /// if too few nodes are live.
+    /// Returns the leader (the first live node) and its term. Returns `None` if that node has not started a term yet,
+    /// or if too few nodes are live.
     pub(crate) fn leader(&self, cx: &Context) -> Option<(NodeId, Term)> {
         let state = &mut *self.state.borrow_mut();
         state.take_over_or_step_down(cx);
@@ -104,6 +107,8 @@ impl FirstLive {
             };
             let leader = self.leader(cx);
             let leader_term = leader.as_ref().map_or(0, |(_, term)| *term);
+            // Report this node's role for visualizations of the run. The last argument says whether an election is in
+            // progress, and this algorithm has no elections.
             crate::show(cx, leader, leader_term, false);
             for peer in cx.peers() {
                 cx.send(peer, &Outgoing::FirstLive(Heartbeat { term }));
@@ -119,7 +124,7 @@ impl State {
         let now = Instant::now();
         let is_live = |node: &&NodeId| match self.last_heartbeats.get(*node) {
             Some((heard_at, _)) => now < *heard_at + SUSPECT_AFTER,
-            // Only this node has no entry in the map, and it is always live.
+            // The node without an entry is this node itself, which is always live.
             None => true,
         };
         let live_nodes: Vec<&NodeId> = cx.nodes().iter().filter(is_live).collect();
@@ -129,7 +134,7 @@ impl State {
         live_nodes.first().copied().cloned()
     }
 
-    /// Begins a term if this node is the first live one, and steps down if it is not.
+    /// Begins a term if this node has become the first live node, and steps down if it no longer is.
     fn take_over_or_step_down(&mut self, cx: &Context) {
         if self.first_live(cx).as_deref() != Some(cx.id()) {
             self.term = None;

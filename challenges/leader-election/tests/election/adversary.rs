@@ -1,5 +1,7 @@
-//! Tests the solution and the steps of the lesson against the adversary, a nemesis that watches the traffic and attacks
-//! the current leader. The clusters and faults come from a *swarm*, a generator of random test configurations.
+//! Tests two election strategies against the *adversary*, a nemesis that watches the traffic and attacks the current
+//! leader. `Strategy::Lease` is correct, and `Strategy::Majority` has a known bug.
+//!
+//! The clusters and faults come from a *swarm*, a generator of random test configurations.
 
 use eddy_bench::simulation::{FaultKind, ms};
 
@@ -12,6 +14,7 @@ fn lease_strategy_has_no_split_brain_despite_kills() {
     assert_survives(swarm(), Traffic::BetweenNodes, |config| {
         let run = run(config, Strategy::Lease);
         run.assert_safe();
+        // `split_brain` returns the total time during which there were two leaders.
         assert_eq!(analysis(&run).split_brain(), ms(0));
         run
     });

@@ -10,12 +10,15 @@ use crate::cluster::{
     LatestClaim, LeaderFault, LeaderNemesis, LeaseOptions, Strategy, analysis, load, node_factory,
 };
 
-/// Runs a cluster in which the first node's clock is slow by `factor`, so that its leases last too long. That node is
-/// elected first and partitioned later. Elections take almost no time, so election delays cannot hide overlapping
-/// leases.
+/// Runs a cluster in which the first node's clock is `factor` times slower than the other clocks. If `factor` is above
+/// 1, that node's leases last too long. The node wins the first election, and is later partitioned from the others.
+///
+/// A slow election would leave a gap between two leaders, which could hide an overlap of their leases. The cluster is
+/// therefore configured so that elections take almost no time.
 fn run(seed: Seed, factor: f64) -> Run {
     let claim = LatestClaim::default();
     let timing = Timing {
+        // The delay between the candidacies of successive nodes.
         stagger: ms(1),
         ..Timing::default()
     };
@@ -38,6 +41,7 @@ fn one_percent_clock_drift_is_safe() {
         for factor in [1.01, 1.0 / 1.01] {
             let run = run(seed, factor);
             run.assert_valid();
+            // A tenure is a period during which one node is the leader.
             assert!(analysis(&run).tenures().len() > 1, "no leader was replaced");
         }
     });
@@ -45,6 +49,7 @@ fn one_percent_clock_drift_is_safe() {
 
 #[test]
 fn thirty_percent_clock_drift_causes_split_brain() {
+    // `split_brain` returns the total time during which there were two leaders.
     let has_split_brain =
         (0..3).any(|seed| analysis(&run(seed.into(), 1.3)).split_brain() > ms(100));
     assert!(has_split_brain, "no seed produced split brain");

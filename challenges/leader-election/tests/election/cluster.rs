@@ -22,11 +22,11 @@ pub const LATENCY: Duration = ms(10);
 /// How long a disk takes to make a write durable.
 pub const DISK_SYNC_LATENCY: Duration = ms(2);
 
-/// The node that last claimed to lead, as seen by an observer outside the cluster.
+/// The index of the node that most recently claimed to be the leader. All nodes and faults of a test share this value.
 #[derive(Clone, Default)]
 pub struct LatestClaim(Rc<Cell<Option<usize>>>);
 
-/// A node wrapper that updates a [`LatestClaim`] whenever the node tells a client that it is the leader.
+/// Wraps a node, and updates a [`LatestClaim`] whenever the node names itself as the leader in a reply to a client.
 pub struct ObservedNode {
     node: LeaderElection,
     claim: LatestClaim,
@@ -61,7 +61,7 @@ fn node_index(cx: &Context) -> usize {
 pub struct LeaseOptions {
     pub timing: Timing,
     pub disks: Disks,
-    /// The rate of each node's monotonic clock. Unlisted nodes have rate 1.
+    /// The speed of each node's monotonic clock relative to simulated time, by node index. The default is 1.
     pub clock_rates: Vec<f64>,
 }
 
@@ -102,7 +102,7 @@ pub fn cluster(seed: Seed, strategy: Strategy, node_count: usize) -> (Simulation
     (simulation, claim)
 }
 
-/// Returns a load of 20 requests per node per second for 20 s. The last 5 s have no faults.
+/// Returns a client load of 20 requests per second for each node. It lasts 20 s, and the last 5 s have no faults.
 pub fn load(node_count: usize) -> Load {
     Load::of(workload::LeaderElection)
         .rate(20.0 * node_count as f64)
@@ -116,12 +116,12 @@ pub fn analysis(run: &Run) -> &LeaderElectionAnalysis {
     analysis.expect("the workload is leader-election")
 }
 
-/// Returns the number of messages between nodes, per node per second.
+/// Returns how many messages the average node sent to other nodes per second.
 pub fn messages_per_node_second(run: &Run, node_count: usize) -> f64 {
     run.journal().servers.sent as f64 / node_count as f64 / run.virtual_time().as_secs_f64()
 }
 
-/// A fault that can hit the leader.
+/// What a `LeaderNemesis` does to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaderFault {
     Kill,
@@ -130,10 +130,11 @@ pub enum LeaderFault {
     Cut,
 }
 
-/// A fault that hits the node that most recently claimed to lead.
+/// Injects a fault into the node that most recently claimed to be the leader.
 pub struct LeaderNemesis {
     fault: LeaderFault,
     claim: LatestClaim,
+    /// The index of the affected node, while the fault is active.
     target: Option<usize>,
     partition_id: Option<FaultId>,
 }
@@ -148,6 +149,8 @@ impl LeaderNemesis {
         }
     }
 
+    /// Cuts all links to and from `node`. Returns the value to record in the history: a map from each node to the
+    /// senders that are blocked for it.
     fn isolate(&mut self, node: usize, cx: &mut FaultContext<'_>) -> Value {
         let all_nodes = 0..cx.nodes.len();
         let senders = |receiver: usize| {
@@ -180,7 +183,8 @@ impl LeaderNemesis {
     }
 }
 
-/// Returns a history value that maps a node to its new state, such as `{"n1" :killed}`.
+/// Returns the value to record in the history when a fault changes a node's state, such as `{"n1" :killed}`. The map is
+/// empty if `node` is `None`.
 fn node_state_value(cx: &FaultContext<'_>, node: Option<usize>, state: &str) -> Value {
     let name = |node: usize| Value::from(cx.nodes[node].as_str());
     let states = node.map(|node| (name(node), Value::keyword(state)));

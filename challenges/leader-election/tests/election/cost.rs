@@ -1,4 +1,5 @@
-//! Tests the message cost and the duration of elections.
+//! Tests the message cost and the duration of elections under two strategies. In the bully algorithm, the leader sends
+//! heartbeats. In the lease strategy, the leader sends *renewals* to extend its lease.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,8 +25,7 @@ fn fault_free_cluster_meets_message_rate_target() {
     });
 }
 
-/// Returns the mean number of messages needed to elect a new leader after a crash. Heartbeats and renewals are not
-/// counted, except for the first renewal to each node, which announces the new leader.
+/// Returns the mean number of messages that are needed to elect a new leader after a crash.
 fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
     let seeds = 0..3;
     let messages = seeds.clone().map(|seed| {
@@ -43,6 +43,9 @@ fn mean_election_messages(strategy: Strategy, node_count: usize) -> f64 {
     messages.sum::<usize>() as f64 / seeds.count() as f64
 }
 
+/// Counts the election messages that were sent between the times `from` and `to`. Heartbeats and renewals are routine
+/// traffic, and do not count. The exception is the new leader's first renewal to each node, which announces that
+/// leader.
 fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
     let origin = run.journal().origin();
     let events = run.journal().events().iter();
@@ -64,6 +67,7 @@ fn count_election_messages(run: &Run, from: Duration, to: Duration) -> usize {
         };
         message_count += usize::from(is_election_message);
     }
+    // The last term belongs to the new leader. Count one renewal for each node that this leader notified.
     let last_term = renewals.iter().filter_map(|(term, _)| term.as_u64()).max();
     let notified_nodes: BTreeSet<EndpointId> = renewals
         .iter()
@@ -88,7 +92,7 @@ fn election_cost_is_quadratic_for_bully_and_linear_for_lease() {
     assert!(growth_factor(Strategy::Lease) < 8.0);
 }
 
-/// Returns the failover times of one strategy over a few seeds, in ascending order.
+/// Returns the failover times from a few runs of one strategy, in ascending order.
 fn failovers(strategy: Strategy) -> Vec<Duration> {
     let mut failovers = Vec::new();
     for seed in 0..5 {

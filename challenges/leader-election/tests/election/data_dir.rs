@@ -19,7 +19,8 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     )?))
 }
 
-/// The stored log contains a vote in term 1. Each restart begins a new term.
+/// The data directory from the earlier release contains a vote in term 1. Each start of the node begins a new term, so
+/// the first start reports term 2 and the second start reports term 3.
 #[test]
 fn corruption_never_causes_term_reuse() {
     let dir = DataDir::from_earlier_release(node);
@@ -30,6 +31,8 @@ fn corruption_never_causes_term_reuse() {
         2
     );
     assert_eq!(
+        // This call corrupts the files in many ways. Each time, the node must either refuse to start, or give the same
+        // reply as with intact files. The call returns the reply for the intact files.
         dir.assert_no_silent_data_loss(&leader_request)[0]["term"],
         3
     );

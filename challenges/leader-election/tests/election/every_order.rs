@@ -7,8 +7,8 @@ use raft::Disks;
 
 use crate::cluster::{LatestClaim, LeaseOptions, Strategy, node_factory};
 
-/// Leases require time to pass at the same rate on all nodes, so the nodes share a clock. The search includes two
-/// timeouts. In the long test runs of `make sim`, it also includes one lost message.
+/// Leases require time to pass at the same rate on all nodes, so the nodes share a clock. In each schedule, up to two
+/// timeouts may fire. In long test runs (`make sim`), one message may also be lost.
 #[test]
 fn no_schedule_causes_split_brain() {
     let scope = Scope::new().shared_clock().warm_up(secs(2)).timeouts(2);

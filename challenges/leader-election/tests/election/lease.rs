@@ -1,4 +1,5 @@
-//! Tests the lease strategy under each fault. There must never be two leaders, and a leader must eventually emerge.
+//! Tests the lease strategy under each fault. There must never be two leaders at once, and a leader must eventually
+//! emerge.
 
 use eddy_bench::nemesis::{
     ClockSkew, Delays, Duplication, Fault, Kill, Loss, Partition, PartitionKind, Pause, Schedule,
@@ -11,9 +12,14 @@ use crate::cluster::{LatestClaim, LeaderFault, LeaderNemesis, Strategy, analysis
 /// The default number of seeds per scenario. `EDDY_SEEDS` overrides it.
 const SEEDS: u64 = 4;
 
-/// Runs five nodes under faults and asserts that the run is valid: there is at most one leader at a time, and all nodes
-/// eventually agree on the leader. `fault_occurred` checks that the faults had an effect. Some tests count *tenures*
-/// for that, each of which is one node's leadership in one term.
+/// Runs five nodes under faults, and asserts that the run is valid. In a valid run, there is at most one leader at a
+/// time, and all nodes eventually agree on the leader.
+///
+/// `faults` creates the fault schedules. Its argument tracks which node most recently claimed to be the leader, so that
+/// a fault can target that node.
+///
+/// `fault_occurred` returns whether the faults had an effect. For example, it may count *tenures* to see that the
+/// leader changed. A tenure is one node's leadership in one term.
 fn assert_lease_survives(
     faults: impl Fn(&LatestClaim) -> Vec<Schedule> + Sync,
     fault_occurred: fn(&Run) -> bool,

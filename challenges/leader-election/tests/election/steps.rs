@@ -1,5 +1,6 @@
-//! Tests what each step of the lesson achieves and how it fails. The final step, the lease strategy, appears here only
-//! for comparison. Its own tests are in `lease.rs`.
+//! The lesson presents a series of election strategies, called *steps*. These tests show what each step achieves and
+//! how it fails. The final step is the lease strategy. It appears here only for comparison, and has its own tests in
+//! `lease.rs`.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::Fault;
@@ -8,13 +9,14 @@ use eddy_bench::steering::Schedule;
 
 use crate::cluster::{LeaderFault, LeaderNemesis, Strategy, analysis, cluster, load};
 
-/// The strategies for which at least one fault causes split brain.
+/// The strategies that allow split brain (two leaders at once) under some fault.
 const UNSAFE_STRATEGIES: [Strategy; 3] = [Strategy::FirstLive, Strategy::Bully, Strategy::Majority];
 
-/// Returns whether the fault causes split brain for any of a few seeds. The fault hits the leader of a
-/// three-node cluster for three seconds. Prints the checker's explanation.
+/// Tries up to five seeds, and returns whether the fault causes split brain in at least one run. Each run applies the
+/// fault to the leader of a three-node cluster for three seconds. The checker's explanation of each run is printed.
 fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
     (0..5).any(|seed| {
+        // `latest_claim` tracks which node last claimed to be the leader, so that the nemesis can target that node.
         let (simulation, claim) = cluster(seed.into(), strategy, 3);
         let run = simulation
             .nemesis(LeaderNemesis::new(fault, &claim).between(secs(2), secs(5)))
@@ -27,6 +29,7 @@ fn causes_split_brain(strategy: Strategy, fault: LeaderFault) -> bool {
         assert!(run.failure().is_none(), "{:?}", run.failure());
         let explanation = run.results().explanation().unwrap_or_default();
         eprintln!("{strategy:?}, seed {seed}:\n{explanation}\n");
+        // `split_brain` returns the total time during which there were two leaders.
         let has_split_brain = analysis(&run).split_brain() > ms(0);
         has_split_brain && run.verdict() == Verdict::Invalid
     })
@@ -72,7 +75,8 @@ fn majority_strategy_tolerates_partition_but_not_pause() {
     assert!(causes_split_brain(Strategy::Majority, LeaderFault::Pause));
 }
 
-/// The leader still receives messages, but all of its own messages are lost. The README illustrates this scenario.
+/// The leader, `n0`, still receives messages, but every message that it sends is lost. The README illustrates this
+/// scenario.
 #[test]
 fn one_way_partition_causes_split_brain_in_majority_strategy() {
     let split_brain = |strategy| {

@@ -1,4 +1,4 @@
-//! Tests the lease strategy under randomly generated faults.
+//! Tests lease-based leader election under randomly generated faults.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload;
@@ -13,10 +13,12 @@ pub fn swarm() -> Swarm {
     Swarm::of(workload::LeaderElection)
         .nodes(1..=7)
         .latency_up_to(ms(20))
+        // Each run lasts 15 s, and its last 4 s are free of faults.
         .time_limit(secs(15), secs(4))
 }
 
-/// Runs a generated configuration. Crashes lose unsynced bytes, and clock rates differ by up to 1%.
+/// Runs one generated configuration. A node that crashes loses its unsynced disk writes. The nodes' clock rates differ
+/// by up to 1%.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
     let sync_latency = ms(rng.random_range(0..10));

@@ -1,4 +1,5 @@
-//! Step 6, the final solution. It uses the [`raft`] crate, which persists its log and serves reads without log entries.
+//! Step 6, the final solution. It uses the [`raft`] crate, which persists its log and serves reads without appending
+//! them to the log.
 //!
 //! The crate applies the same commands in the same order on every node, exactly once. This file only dispatches
 //! requests. A change (a write or a compare-and-set) is appended to the log. A read waits until this node has applied
@@ -13,8 +14,8 @@ use raft::{Disk, ExactJson, Message, Options, Replica};
 
 use crate::hardened::registers::{Change, Registers};
 
-/// Default time after which a request fails. Maelstrom's clients wait for one second, or for ten
-/// times the network's latency if that is longer.
+/// The default time limit for a request, after which the node replies with an error. It is just below the timeout of
+/// Maelstrom's clients, which is one second or ten times the network latency, whichever is longer.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// A request from a client, or a message from another node.
@@ -63,7 +64,8 @@ impl LinKv {
     }
 
     /// Submits a change to the log and waits for its result. After a timeout the outcome is unknown, and submitting the
-    /// change again could apply it twice. The indefinite error is therefore passed on to the client.
+    /// change again could apply it twice. This method therefore does not retry, and the client gets an indefinite
+    /// error.
     async fn apply_change(&self, change: Change) -> Result<()> {
         Ok(self.0.execute(change).await??)
     }

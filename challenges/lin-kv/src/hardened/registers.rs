@@ -30,15 +30,15 @@ pub enum Change {
 pub enum Refusal {
     /// The key was never written.
     NoSuchKey,
-    /// A compare-and-set failed. Contains the register's actual value.
+    /// A compare-and-set failed, because the register holds this value instead of the expected one.
     Is(ExactJson),
 }
 
 impl StateMachine for Registers {
     type Command = Change;
 
-    /// Whether the change was made. This is decided when the change is applied, in the order of the
-    /// log, so every replica makes the same decision.
+    /// `Ok` if the change took effect, or else the reason for the refusal. Every replica applies the changes in log
+    /// order, so all replicas compute the same output.
     type Output = Result<(), Refusal>;
 
     fn apply(&mut self, change: &Change) -> Result<(), Refusal> {
@@ -73,7 +73,7 @@ impl Registers {
         labels.collect()
     }
 
-    /// Deprecated name of [`Self::labels`].
+    /// A deprecated alias for [`Self::labels`].
     #[deprecated(since = "0.2.0", note = "renamed to `labels`")]
     pub fn words(&self) -> Vec<String> {
         self.labels()

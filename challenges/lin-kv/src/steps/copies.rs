@@ -1,6 +1,7 @@
-//! Step 1: asynchronous replication. Every node has a replica, and sends its changes to the other nodes.
+//! Step 1 of the lesson: asynchronous replication. Every node has a replica of the store, and sends its changes to the
+//! other nodes in the background.
 //!
-//! **Wrong**: a node that has not received a change yet serves stale reads.
+//! This design is **wrong**: a node serves stale reads until a change reaches it.
 
 use std::cell::RefCell;
 
@@ -10,7 +11,7 @@ use raft::ExactJson;
 use crate::hardened::registers::Registers;
 use crate::steps::node::{Operation, Step, deliver};
 
-/// A replica that applies each operation locally and replicates changes in the background.
+/// One node's replica of the store. The node applies each operation locally, and replicates changes in the background.
 #[derive(Default)]
 pub struct Copies(RefCell<Registers>);
 
@@ -40,7 +41,7 @@ impl Step for Copies {
     }
 
     fn receive(&self, Replicate { change }: Replicate, _cx: &Context) -> ReplicateOk {
-        // A compare-and-set can fail here even though it succeeded at the sender. The replicas have then diverged.
+        // A compare-and-set can succeed at the sender but fail on this node. If so, the replicas have diverged.
         let _ = change.apply_to(&mut self.0.borrow_mut());
         ReplicateOk {}
     }

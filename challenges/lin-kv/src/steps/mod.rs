@@ -1,4 +1,4 @@
-//! The steps of the lesson.
+//! The node implementations that the lesson (`README.md`) presents. Each implementation is one *step* of the lesson.
 
 pub mod copies;
 pub mod node;
@@ -6,6 +6,7 @@ pub mod primary;
 pub mod successor;
 pub mod watched;
 
+// These two re-exports keep old module paths working.
 #[doc(hidden)]
 pub use crate::hardened as replicated;
 

@@ -1,5 +1,5 @@
-//! The node type shared by the lesson's first four steps. The node parses requests, and passes operations and peer
-//! messages to a [`Step`].
+//! The node type that the lesson's first four implementations share. Each implementation is called a *step*. The node
+//! parses requests, and passes client operations and peer messages to a [`Step`].
 
 use glomers::Call;
 use glomers::prelude::*;
@@ -15,15 +15,15 @@ use crate::hardened::registers::{Change, Registers};
     reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
-    /// A request between nodes.
+    /// A request that one node sends to another as part of this protocol.
     type Message: Serialize + DeserializeOwned;
-    /// The reply to such a request.
+    /// The reply to a `Message`.
     type Answer: Serialize + DeserializeOwned;
 
-    /// Executes a client's operation. Returns the value of a read, and null for a change.
+    /// Executes a client's operation. Returns the value that was read, or null if the operation is a change.
     async fn perform(&self, operation: &Operation, cx: &Context) -> Result<ExactJson>;
 
-    /// Handles a request from another node.
+    /// Handles a `Message` from another node.
     fn receive(&self, message: Self::Message, cx: &Context) -> Self::Answer;
 
     /// Runs the step's background work, concurrently with the request handlers.
@@ -41,7 +41,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// Applies the operation to one replica of the registers.
+    /// Applies the operation to one replica of the store, which has one register per key.
     pub fn apply_to(&self, registers: &mut Registers) -> Result<ExactJson> {
         match self {
             Self::Read(key) => Ok(registers.read(key)?),
@@ -73,7 +73,7 @@ impl Operation {
     }
 }
 
-/// A request from a client or another node.
+/// A request from a client or another node. `M` is the step's `Message` type.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the workload specifies these fields")]
@@ -96,7 +96,7 @@ pub enum Request<M> {
     Peer(M),
 }
 
-/// A reply to a client or another node.
+/// A reply to a client or another node. `A` is the step's `Answer` type.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(missing_docs, reason = "the workload specifies these fields")]
@@ -122,8 +122,8 @@ enum OutgoingRequest<O, M> {
     Peer(M),
 }
 
-/// Forwards a client's operation to the primary or leader `to`. Returns an error instead if the operation came from
-/// another node, because forwarding it a second time could form a loop.
+/// Forwards a client's operation to node `to`, which is the primary or leader. If another node has already forwarded
+/// the operation, returns an error instead, because forwarding it again could create a loop.
 pub async fn forward(operation: &Operation, to: &str, cx: &Context) -> Result<ExactJson> {
     if cx.peers().iter().any(|peer| **peer == *cx.sender()) {
         let text = "the nodes do not agree on a leader yet";
@@ -161,7 +161,7 @@ pub fn deliver(node: &str, message: impl Serialize + 'static, cx: &Context) {
     cx.deliver(node, OutgoingRequest::<(), _>::Peer(message));
 }
 
-/// A node that replicates its store with the protocol `S`.
+/// A node that uses the protocol `S` to replicate its store.
 pub struct StepNode<S>(pub S);
 
 impl<S: Step> Node for StepNode<S> {

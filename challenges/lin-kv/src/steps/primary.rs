@@ -1,7 +1,7 @@
-//! Step 2: one node, the *primary*, executes all operations.
+//! Step 2 of the lesson: one node, the *primary*, executes all operations.
 //!
-//! This is linearizable, but the store is unavailable while the primary is down, and all data is lost if the primary
-//! crashes.
+//! This design is linearizable, but not fault tolerant. The store is unavailable whenever the primary is unreachable,
+//! and a crash of the primary loses all data.
 
 use std::cell::RefCell;
 
@@ -11,7 +11,8 @@ use raft::ExactJson;
 use crate::hardened::registers::Registers;
 use crate::steps::node::{Operation, Step, forward};
 
-/// Executes every operation at the first node.
+/// A node that executes operations if it is the primary, and otherwise forwards them. The primary is the first node of
+/// the cluster.
 #[derive(Default)]
 pub struct Primary(RefCell<Registers>);
 

@@ -1,13 +1,15 @@
-//! Steps 3 and 4: primary-backup replication. Every node has a replica, and the next node in the list takes over when
-//! the primary's heartbeats stop.
+//! Steps 3 and 4 of the lesson: primary-backup replication. Every node has a replica of the store. When the primary's
+//! heartbeats stop, its *successor* takes over. The successor is the next node in the cluster's node list.
 //!
-//! Each primary has a number, its *view*. Views rotate through the node list, so a view has only one primary. A node
-//! rejects messages from views before its own.
+//! A *view* is a numbered period with one primary, like a term in Raft. The nodes take turns as primary, in the order
+//! of the node list. A node rejects messages from any view that is older than its current view.
 //!
-//! Step 3 is **wrong**: a partitioned primary looks the same as a crashed one, so a partition causes split brain.
+//! Step 3 is **wrong**: backups cannot tell a partitioned primary from a crashed primary, so a partition causes split
+//! brain.
 //!
-//! Step 4 also requires replies from a quorum. Any two quorums share a node, and that node has seen the later view. So
-//! only one primary can reach a quorum, and a new primary learns everything that its predecessor acknowledged.
+//! In step 4, a primary also needs replies from a quorum. If an old and a new primary each contact a quorum, some node
+//! is in both quorums. Once that node has seen the new view, it rejects the old primary. It also sends its replica to
+//! the new primary, which thus learns everything that the old primary acknowledged.
 
 use std::cell::{Cell, RefCell};
 
@@ -25,30 +27,30 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the primary waits for a backup to reply before continuing without that backup.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The time without a heartbeat after which the next node takes over. The node after that waits twice as long, and
-/// so on.
+/// How long the primary's successor waits for a heartbeat before it takes over. The next node in line waits twice as
+/// long, and so on.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A primary or a backup.
+/// A node in primary-backup replication. It is either the primary, or a backup that is in line to take over.
 pub struct Successor {
     /// The number of other nodes that must reply to the primary.
     required_replies: usize,
     /// The latest view that this node has seen.
     view: Cell<u64>,
-    /// Whether this node is the primary of `view` and has finished taking over, by collecting the other nodes'
-    /// replicas.
+    /// Whether this node is the primary of `view` and has finished taking over. To take over, a node collects the other
+    /// nodes' replicas.
     is_primary: Cell<bool>,
     replica: RefCell<Replica>,
     /// The time at which this node last heard from a primary.
     last_heard_at: Cell<Instant>,
 }
 
-/// A replica of the registers. Replicas are ordered by view, and then by version.
+/// A replica of the store. Of two replicas, the one with the greater `(view, version)` is newer.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Replica {
     /// The view of the primary that produced this state.
     view: u64,
-    /// The number of operations so far.
+    /// The number of operations that have been applied.
     version: u64,
     registers: Registers,
 }
@@ -57,7 +59,7 @@ pub struct Replica {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    /// The primary's state, which also serves as its heartbeat.
+    /// Carries a copy of the primary's replica. This message also serves as the heartbeat.
     Copy(Replica),
     /// Starts a view, and asks for the receiver's replica.
     TakeOver {
@@ -69,14 +71,14 @@ pub enum Message {
 /// A backup's reply.
 #[derive(Serialize, Deserialize)]
 pub struct Answer {
-    /// The backup's latest view. If this is greater than the request's view, the request was rejected.
+    /// The backup's latest view. If it is greater than the request's view, the backup rejected the request.
     view: u64,
-    /// The backup's replica, in a reply to `TakeOver`.
+    /// A copy of the backup's replica. Present only if the backup accepted a `TakeOver`.
     copy: Option<Replica>,
 }
 
 impl Successor {
-    /// Creates a node for step 3, in which the primary needs no replies from backups.
+    /// Creates a node for step 3, in which the primary can proceed alone, without any reply from a backup.
     pub fn alone() -> Self {
         Self::with_required_replies(0)
     }
@@ -119,7 +121,7 @@ impl Successor {
         Ok(replies.into_iter().filter_map(|reply| reply.copy).collect())
     }
 
-    /// Adopts a later view. A primary of an earlier view steps down.
+    /// Moves to `view` if it is newer than the current view. If this node was the primary, it steps down.
     fn enter_view(&self, view: u64) {
         if view > self.view.get() {
             self.view.set(view);
@@ -155,6 +157,7 @@ impl Successor {
         let nodes = cx.nodes();
         let position = nodes.iter().position(|node| **node == *cx.id());
         let position = position.expect("a node is in the list of nodes");
+        // The number of views until it is this node's turn to be the primary.
         let distance =
             (nodes.len() + position - self.view.get() as usize % nodes.len()) % nodes.len();
         TAKEOVER_TIMEOUT * distance as u32
@@ -218,7 +221,7 @@ impl Step for Successor {
         loop {
             if self.is_primary.get() {
                 let replica = self.replica.borrow().clone();
-                // A failed heartbeat needs no handling: `call_all` has adopted any later view.
+                // Ignore a failed heartbeat. If a backup reported a newer view, `call_all` has already switched to it.
                 let _ = self
                     .call_all(replica.view, &Message::Copy(replica), cx)
                     .await;

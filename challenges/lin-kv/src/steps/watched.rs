@@ -1,5 +1,5 @@
-//! Wraps the one-file Raft (`simple.rs`) for the lesson. The wrapper reports each node's state for the lesson's
-//! diagrams, and can reproduce the bug in Figure 8 of the Raft paper.
+//! Wraps the Raft implementation in `simple.rs`, so that the lesson's diagrams can show each node's state. The wrapper
+//! can also reproduce the bug in Figure 8 of the Raft paper.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -8,13 +8,13 @@ use glomers::prelude::*;
 
 use crate::simple::{Entry, Operation, Raft, Reply, Request, Role};
 
-/// The number of entries, from the end of the log, that are shown in visualizations.
+/// The maximum number of log entries in a diagram. Only the newest entries are shown.
 const MAX_DISPLAYED_ENTRIES: usize = 12;
 
-/// A node of the one-file Raft that reports its state.
+/// A Raft node that reports its state for the diagrams.
 pub struct Watched {
     raft: Raft,
-    /// Whether a leader commits entries without checking that they are from its own term, which is the bug.
+    /// Whether to enable the Figure 8 bug: a leader commits entries without checking that they are from its own term.
     skips_term_check: bool,
 }
 
@@ -27,8 +27,8 @@ impl Watched {
         }
     }
 
-    /// Creates a node with a deliberate bug. As leader, the node commits any entry that is stored on a quorum, even an
-    /// entry from an earlier term. Such an entry can be overwritten, as in Figure 8 of the paper.
+    /// Creates a node with a deliberate bug. As leader, the node commits any entry that a quorum has stored, even an
+    /// entry from an earlier term. Such an entry can still be overwritten, as in Figure 8 of the paper.
     pub fn without_term_check(cx: &Context) -> Self {
         Self {
             skips_term_check: true,
@@ -36,7 +36,7 @@ impl Watched {
         }
     }
 
-    /// Runs `task`, and calls `inspect` each time the task yields.
+    /// Runs `task`, and calls `after_poll` each time the task has been polled.
     async fn run_and_inspect<T>(&self, task: impl Future<Output = T>, cx: &Context) -> T {
         let mut task = pin!(task);
         poll_fn(|task_cx| {
@@ -47,7 +47,7 @@ impl Watched {
         .await
     }
 
-    /// Reports the server's state. If the term check is disabled, first commits whatever a quorum has stored.
+    /// Reports the server's state. If the bug is enabled, a leader first commits whatever a quorum has stored.
     fn inspect(&self, cx: &Context) {
         let mut server = self.raft.server.borrow_mut();
         if self.skips_term_check && server.role == Role::Leader {
@@ -82,7 +82,7 @@ impl Node for Watched {
     }
 }
 
-/// Returns an entry's term and a short label, such as `x=1`.
+/// Returns a JSON object with an entry's term and a short label. For example, a write has the label `x=1`.
 fn describe_entry(entry: &Entry) -> Value {
     let label = match &entry.operation {
         Operation::Read { key } => format!("{key}?"),

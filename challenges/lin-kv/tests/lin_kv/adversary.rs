@@ -1,5 +1,6 @@
-//! Tests the solution and the steps of the lesson against the adversary, a nemesis that watches the run and attacks the
-//! current leader. The clusters and faults come from a *swarm*, a generator of random test configurations.
+//! Tests the final solution and the lesson's earlier implementations (*steps*) against the *adversary*. The adversary
+//! is a nemesis that watches the run and attacks the current leader. The clusters and faults come from a *swarm*, which
+//! generates random test configurations.
 
 use eddy_bench::simulation::FaultKind;
 use lin_kv::Strategy;
@@ -7,8 +8,8 @@ use lin_kv::Strategy;
 use crate::attack::{Traffic, assert_finds, assert_survives, has_anomaly};
 use crate::swarm::{run, swarm};
 
-/// Asserts that a step of the lesson stays linearizable under the adversary. Excludes kills and duplication, because
-/// the steps have no disk and do not deduplicate forwarded requests.
+/// Asserts that a step of the lesson stays linearizable under the adversary. No node is killed, because the steps do
+/// not persist their state. No message is duplicated, because the steps do not deduplicate forwarded requests.
 fn assert_step_survives(step: Strategy) {
     let swarm = swarm().without(&[FaultKind::Kill, FaultKind::Duplication]);
     assert_survives(swarm, Traffic::BetweenNodes, |config| run(config, step));

@@ -1,8 +1,9 @@
-//! Shared test helpers for building clusters and loads, and for measuring runs.
+//! Shared test helpers that build clusters, configure the client load, and measure runs.
 //!
-//! A compare-and-set correctly fails if the register holds another value, which is the usual case with random values.
-//! These tests therefore do not measure availability by the workload's ok-fraction. Instead, they use the fraction of
-//! *answered* operations, which either succeeded or were rejected by the register.
+//! A compare-and-set must fail if the register does not hold the expected value. The workload picks values at random,
+//! so such failures are common. The fraction of successful operations is therefore a poor measure of availability.
+//! These tests use the fraction of *answered* operations instead. An operation is answered if it succeeded, or if it
+//! was rejected because of a missing key or a failed precondition.
 
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use glomers::{Context, Result};
 use lin_kv::{LinKv, REQUEST_TIMEOUT};
 use raft::{Disks, Options};
 
-/// Latency of a message.
+/// The one-way latency of a message.
 pub const LATENCY: Duration = ms(10);
 
 /// Duration of a disk sync.
@@ -25,14 +26,14 @@ pub const SYNC_TIME: Duration = ms(2);
 /// Time without faults at the end of a run.
 pub const FAULT_FREE_TAIL: Duration = secs(6);
 
-/// The maximum recovery time after the last fault. It allows for an election timeout, a second timeout after
-/// a split vote, and the round trips.
+/// The maximum time that the cluster may take to recover after the last fault. This is enough for one election timeout,
+/// a second timeout in case of a split vote, and the election's round trips.
 pub const MAX_RECOVERY_TIME: Duration = secs(2);
 
 /// Duration of a run.
 pub const TIME_LIMIT: Duration = secs(20);
 
-/// Returns the binary's default options.
+/// Returns the Raft options that the `lin-kv` binary uses by default.
 pub fn options() -> Options {
     Options::with_request_timeout(REQUEST_TIMEOUT)
 }
@@ -56,8 +57,8 @@ pub fn cluster(seed: Seed, node_count: usize, disks: &Disks) -> Simulation {
         .latency(Latency::constant(LATENCY))
 }
 
-/// Returns the highest load used in published results for this workload, `--rate 100 --concurrency 10n`, with a
-/// fault-free period at the end.
+/// Returns a client load of `--rate 100 --concurrency 10n` (10 clients per node), with a fault-free period at the end.
+/// No published result for this workload uses a higher load.
 pub fn load(node_count: usize) -> Load {
     Load::of(workload::LinKv)
         .rate(100.0)
@@ -77,7 +78,8 @@ pub fn run_with_faults(seed: Seed, node_count: usize, faults: Vec<Schedule>) -> 
     run
 }
 
-/// Asserts that the run is valid and that every operation after the recovery time was answered.
+/// Asserts that the run is valid and that the cluster recovered. Once the faults have ended and `MAX_RECOVERY_TIME` has
+/// passed, every new operation must be answered.
 pub fn assert_recovered(run: &Run) {
     run.assert_valid();
     assert_eq!(run.protocol_violations(), 0);
@@ -126,8 +128,8 @@ pub fn answered_fraction(run: &Run, start_time: Duration) -> f64 {
     f64::from(answered_count) / f64::from(total)
 }
 
-/// Returns the index of the node that received an operation. A client gets a new process number after an operation with
-/// an unknown outcome, but the new number maps to the same node.
+/// Returns the index of the node that received an operation. A client gets a new process number whenever the outcome of
+/// its operation is unknown, but the new number maps to the same node.
 pub fn node_of(invocation: &Operation, node_count: usize) -> usize {
     match invocation.process {
         Process::Client(id) => id as usize % node_count,
@@ -135,8 +137,8 @@ pub fn node_of(invocation: &Operation, node_count: usize) -> usize {
     }
 }
 
-/// Returns the sorted latencies of the answered operations of type `f`. Includes only operations that began at
-/// `start_time` or later and whose invocation satisfies `is_selected`.
+/// Returns the sorted latencies of the answered operations whose function is `f`, such as `read`. An operation counts
+/// only if it began at `start_time` or later, and `is_selected` accepts its invocation.
 pub fn latencies(
     run: &Run,
     f: &str,
@@ -156,7 +158,7 @@ pub fn latencies(
     latencies
 }
 
-/// Prints a run's metrics on one line, for the README.
+/// Prints a run's metrics on one line, so that they can be copied into the README.
 pub fn print_metrics(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: answered {:.3}, read {:?}/{:?}, write {:?}/{:?} (median/p99), {:.2} msgs/op",

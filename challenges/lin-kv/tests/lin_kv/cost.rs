@@ -1,4 +1,5 @@
-//! The cost of an operation without faults, in round trips and messages.
+//! Tests how many round trips and messages an operation costs when there are no faults. Only round trips between nodes
+//! are counted.
 
 use std::time::Duration;
 
@@ -9,24 +10,25 @@ use raft::Disks;
 
 use crate::cluster::{answered_fraction, latencies, load, node_of, nodes, options};
 
-/// The network latency. The value is high enough to make other delays negligible.
+/// The one-way latency between nodes. The value is high enough to make other delays negligible.
 const LATENCY: Duration = ms(50);
 
-/// Latency of a request and its reply.
+/// The time that a request and its reply take together.
 const ROUND_TRIP: Duration = ms(100);
 
-/// The allowed measurement error. Times have a resolution of 1 ms, and each of up to four messages may arrive a
-/// fraction of a millisecond early.
+/// The allowed measurement error. Times have a resolution of 1 ms, so a message may arrive up to 1 ms early. An
+/// operation involves at most four messages in sequence (two round trips).
 const TOLERANCE: Duration = ms(4);
 
-/// The maximum delay that the harness adds to a client's request. Each node has one delivery queue, which
-/// waits for its earliest message, so a request may be stuck behind a message between servers.
+/// The maximum delay that the test harness adds to a client's request. All messages to a node share one delivery queue,
+/// which blocks until the message at its head is due. A client's request may therefore wait behind a message from
+/// another node.
 const QUEUE_DELAY: Duration = LATENCY;
 
 /// The index of the leader. In a new cluster, the first node has the shortest election timeout.
 const LEADER: usize = 0;
 
-/// Time by which a leader is elected.
+/// The cluster must have elected a leader by this time. Operations that start earlier are not measured.
 const ELECTION_DEADLINE: Duration = secs(2);
 
 /// Runs a load so light that most operations do not overlap. Disk writes are instant.
@@ -34,8 +36,8 @@ fn run_light_load(seed: Seed, node_count: usize) -> Run {
     let run = Simulation::new(seed)
         .nodes(node_count, nodes(&Disks::default(), options()))
         .latency(Latency::constant(LATENCY))
-        // Use the workload's minimum of two clients per node. All clients then share one key, and each node has one
-        // client that only reads.
+        // For each key, the workload needs two clients per node, and one of the two only reads. Run exactly that many
+        // clients, so that they all share one key.
         .run(
             load(node_count)
                 .rate(4.0)
@@ -47,8 +49,9 @@ fn run_light_load(seed: Seed, node_count: usize) -> Run {
     run
 }
 
-/// Asserts two bounds on operations of type `f` at the selected nodes. The fastest operation takes `expected`, and the
-/// latency at `quantile` is at most `expected` plus [`QUEUE_DELAY`]. Both bounds allow for [`TOLERANCE`].
+/// Asserts two bounds on the latency of the `f` operations that were sent to the selected nodes. The fastest operation
+/// must take `expected`. The latency at `quantile` must be at most `expected` plus [`QUEUE_DELAY`]. Both bounds allow
+/// an error of [`TOLERANCE`].
 #[track_caller]
 fn assert_latency(
     run: &Run,
@@ -77,7 +80,8 @@ fn assert_latency(
     );
 }
 
-/// A leader sends the entry, or a round of heartbeats for a read, and waits for the replies.
+/// For a write, the leader sends the log entry to its followers. For a read, it sends heartbeats. In both cases it then
+/// waits for the replies.
 #[test]
 fn leader_operation_takes_one_round_trip() {
     for_each_seed(|seed| {
@@ -96,9 +100,11 @@ fn leader_operation_takes_one_round_trip() {
     });
 }
 
-/// In a three-node cluster, a follower and the leader are a quorum. A follower that forwards a command can therefore
-/// commit the entry as soon as it stores it. For a read, the follower's own request confirms that the leader still
-/// leads. A read must also wait for any write in progress, so only the fastest 60% of the reads are checked.
+/// In a three-node cluster, the leader and one follower form a quorum. When a follower forwards a write, the leader
+/// sends back the log entry. The follower knows that the entry is committed as soon as it has stored the entry. When a
+/// follower forwards a read, that request itself confirms that a quorum still follows the leader.
+///
+/// A read can take longer if it must wait for a write in progress, so only the fastest 60% of the reads are checked.
 #[test]
 fn follower_operation_takes_one_round_trip_with_three_nodes() {
     for_each_seed(|seed| {
@@ -120,7 +126,7 @@ fn follower_operation_takes_two_round_trips_with_five_nodes() {
     });
 }
 
-/// A single node commits an entry as soon as it is on disk.
+/// A single node commits an entry as soon as the entry is on disk.
 #[test]
 fn single_node_sends_no_messages() {
     for_each_seed(|seed| {

@@ -1,4 +1,4 @@
-//! Tests of the data directory: corruption, compatibility with earlier releases, and locking.
+//! Tests how a node handles its data directory: corrupted files, files from earlier releases, and locking.
 
 use glomers::{AnyNode, Context, Result};
 use lin_kv::Strategy;
@@ -12,6 +12,7 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options())
 }
 
+/// After each possible corruption, the node must either return the written values or refuse to start.
 #[test]
 fn corruption_never_loses_acknowledged_writes() {
     let dir = DataDir::empty(node);
@@ -22,7 +23,8 @@ fn corruption_never_loses_acknowledged_writes() {
     assert_eq!([&replies[0]["value"], &replies[1]["value"]], [10, 20]);
 }
 
-/// The log in the fixture directory contains only a snapshot.
+/// The directory is a copy of `tests/data-0.1.0`, which an earlier release wrote. Its Raft log contains only a
+/// snapshot. Once the current release has opened the directory, corruption must be detected there too.
 #[test]
 fn legacy_directory_opens_and_gains_corruption_detection() {
     let dir = DataDir::from_earlier_release(node);

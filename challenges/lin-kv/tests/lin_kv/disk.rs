@@ -1,4 +1,4 @@
-//! Tests of what a node must persist, and when. Disk failures are tested in the `raft` crate.
+//! Tests that nodes persist the right data at the right time. The `raft` crate has the tests for disk failures.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -14,8 +14,8 @@ use crate::cluster::{
 };
 
 /// The leader persists an entry before sending it, and a follower persists it before replying. A change (a write or a
-/// compare-and-set) therefore takes at least two syncs, even without network latency. A single node needs only one
-/// sync, and a read needs none.
+/// compare-and-set) therefore takes at least two disk syncs, even without network latency. In a single-node cluster, a
+/// change needs only one sync. A read needs none.
 #[test]
 fn change_is_acknowledged_after_two_syncs() {
     for_each_seed(|seed| {
@@ -25,6 +25,8 @@ fn change_is_acknowledged_after_two_syncs() {
                 .nodes(node_count, nodes(&Disks::new(sync_time), options()))
                 .run(load(node_count).concurrency(2 * node_count).rate(10.0));
             run.assert_valid();
+            // The sorted latencies of the operations of type `f`. Operations in the first `MAX_RECOVERY_TIME` of the
+            // run are excluded, because the cluster may still be electing its first leader.
             let latencies = |f| latencies(&run, f, MAX_RECOVERY_TIME, |_| true);
             for f in ["write", "cas"] {
                 let min_latency = latencies(f)[0];
@@ -39,7 +41,7 @@ fn change_is_acknowledged_after_two_syncs() {
 }
 
 /// Heartbeats and their replies do not wait for a sync. The leader therefore stays in office even if every sync takes
-/// longer than an election timeout. The test checks that no node starts a pre-vote once the disks are slow.
+/// longer than an election timeout. The test checks that no node starts a pre-vote after the disks have become slow.
 #[test]
 fn slow_disks_do_not_depose_the_leader() {
     for sync_time in [ms(500), ms(1000)] {
@@ -47,7 +49,7 @@ fn slow_disks_do_not_depose_the_leader() {
             let disks = Disks::new(SYNC_TIME);
             let slow_disks = disks.clone();
             let mut options = options();
-            // Raise the timeout, because each request waits for several slow syncs.
+            // Raise the request timeout, because each request waits for several slow syncs.
             options.request_timeout = secs(8);
             let run = Simulation::new(seed)
                 .nodes(3, nodes(&disks, options))
@@ -76,12 +78,13 @@ fn slow_disks_do_not_depose_the_leader() {
     }
 }
 
-/// A crash between a write and its sync keeps a prefix of the written bytes.
+/// If a node crashes after writing to its disk but before syncing, only a prefix of the written bytes survives. This is
+/// a *torn write*.
 #[test]
 fn acknowledged_changes_survive_torn_writes() {
     let (unsynced_count, torn_count) = (AtomicU64::new(0), AtomicU64::new(0));
     for_each_seed(|seed| {
-        // Use slow disks, so that more crashes occur during a write.
+        // Use slow disks, so that more crashes occur during a disk write.
         let disks = Disks::new(10 * SYNC_TIME);
         let kills = Kill::of(Target::Minority).every(secs(1));
         let run = cluster(seed, 3, &disks).nemesis(kills).run(load(3));
@@ -90,7 +93,7 @@ fn acknowledged_changes_survive_torn_writes() {
         unsynced_count.fetch_add(disks.losses().unsynced, Ordering::Relaxed);
         torn_count.fetch_add(disks.losses().torn, Ordering::Relaxed);
     });
-    // Skip these checks when only one seed runs, because a single run may produce no torn write.
+    // Skip these checks if `EDDY_SEED` selects a single seed, because one run may have no torn write.
     if std::env::var_os("EDDY_SEED").is_none() {
         assert!(
             unsynced_count.into_inner() > 0,

@@ -7,11 +7,12 @@ use raft::Disks;
 
 use crate::cluster::{nodes, options};
 
-/// The time that three nodes need to elect their first leader with the test's timeouts, which are about a tenth of the
-/// defaults.
+/// How long three nodes need to elect their first leader. This assumes the short Raft timeouts of the test below, which
+/// are about a tenth of the defaults.
 const ELECTION_TIME: std::time::Duration = ms(90);
 
-/// The search includes one crash. In the long test runs of `make sim`, it also includes one duplicated message.
+/// One client writes value 1 to key 0, and another client reads that key. Each schedule (ordering of the events) may
+/// include one crash. In the long test runs that `make sim` starts, it may also include one duplicated message.
 #[test]
 fn write_and_read_are_linearizable_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);

@@ -1,7 +1,8 @@
 //! Tests that operations stay linearizable under every kind of fault, and that the cluster recovers afterward.
 //!
-//! Availability is measured as the fraction of *answered* operations: those that succeeded, or that failed only because
-//! of a missing key or a compare-and-set mismatch.
+//! Availability is measured as the fraction of *answered* operations. An operation counts as answered if it succeeded,
+//! or if it failed because of a missing key or a compare-and-set mismatch. `answered_fraction(run, start_time)` ignores
+//! operations that began before `start_time`.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -22,7 +23,7 @@ use crate::cluster::{
     node_of, nodes, operations, options, print_metrics, run_with_faults,
 };
 
-/// Every directed link is cut once, and two cuts are active at a time.
+/// Cuts each link once in each direction, in random order. Two cuts are active at a time.
 #[test]
 fn cluster_stays_available_under_one_way_partitions() {
     for_each_seed(|seed| {
@@ -92,7 +93,8 @@ fn lost_duplicated_and_delayed_messages_are_tolerated() {
     });
 }
 
-/// Nothing depends on wall clocks, so every operation is answered.
+/// The nodes do not depend on wall clocks, so every operation is answered. The test ignores the first second, in which
+/// the cluster is still starting up.
 #[test]
 fn clock_skew_has_no_effect() {
     for_each_seed(|seed| {
@@ -103,7 +105,7 @@ fn clock_skew_has_no_effect() {
     });
 }
 
-/// Injects all faults at once. Logs are compacted so often that servers need snapshots to catch up.
+/// Injects all faults at once. The nodes compact their logs so often that a lagging node needs a snapshot to catch up.
 #[test]
 fn combined_faults_preserve_linearizability() {
     let total = for_each_seed(|seed| {
@@ -126,8 +128,8 @@ fn combined_faults_preserve_linearizability() {
         print_metrics("everything", &run);
         assert_recovered(&run);
     });
-    // Assert that every kind of fault took effect, but only if there were enough runs. In just a few runs, one kind may
-    // have no effect by chance.
+    // Every kind of fault must have had an effect in some run. Skip this check if there were only a few runs, because
+    // one kind may then have had no effect by chance.
     if total.runs >= 5 {
         let network_faults = [total.dropped, total.lost, total.duplicated, total.delayed];
         let counts = network_faults
@@ -140,8 +142,8 @@ fn combined_faults_preserve_linearizability() {
     }
 }
 
-/// A node without a leader returns a definite error before the client times out, so
-/// the client may retry elsewhere.
+/// A node that cannot reach a leader returns a definite error, which means that the operation did not take effect. The
+/// error arrives before the client times out, so the client can retry on another node.
 #[test]
 fn isolated_node_returns_definite_errors_before_client_timeout() {
     for_each_seed(|seed| {
@@ -154,7 +156,8 @@ fn isolated_node_returns_definite_errors_before_client_timeout() {
             })
             .run(load(3));
         run.assert_valid();
-        // Until this time, the node may still forward requests to its old leader, and their outcome is unknown.
+        // Until this time, the isolated node may still forward requests to its old leader. Such requests have an
+        // unknown outcome.
         let cut_detected_at = cut_at + REQUEST_TIMEOUT;
         let mut refused_count = 0;
         for (invocation, completion) in operations(&run) {

@@ -1,4 +1,5 @@
-//! Tests performance under the load used in published results: 100 ops/s and ten clients per node.
+//! Tests performance at 100 ops/s with ten clients per node. This is the highest load in published results for
+//! Maelstrom's lin-kv workload.
 
 use std::time::Duration;
 
@@ -13,12 +14,15 @@ use crate::cluster::{
 
 #[test]
 fn fault_free_latency_and_message_count_stay_within_bounds() {
-    // The leader and a follower each sync once, and each may first wait for its previous sync.
+    // Allow for four disk syncs. The leader and a follower each sync once, and each may first have to wait for its
+    // previous sync to finish.
     let slack = 4 * SYNC_TIME;
+    // With three nodes, the leader and one follower form a quorum, which saves a round trip.
     for (node_count, round_trips, messages_per_op) in [(3, 1, 4.0), (5, 2, 8.0)] {
         for_each_seed(|seed| {
             let run = run_with_faults(seed, node_count, vec![]);
             print_metrics(&format!("{node_count} nodes"), &run);
+            // Ignore operations before `MAX_RECOVERY_TIME`, because the cluster starts without a leader.
             assert_eq!(answered_fraction(&run, MAX_RECOVERY_TIME), 1.0);
             assert!(run.messages_per_op() < messages_per_op);
             for f in ["read", "write", "cas"] {
@@ -26,8 +30,8 @@ fn fault_free_latency_and_message_count_stay_within_bounds() {
                 let latency_at =
                     |quantile: f64| latencies[(latencies.len() as f64 * quantile) as usize];
                 let expected = 2 * round_trips * LATENCY + slack;
-                // The harness delivers a node's messages through one queue, so a client's request may wait up to
-                // `LATENCY` behind a message between nodes.
+                // The test harness delivers messages to a node one at a time. A client's request may therefore wait up
+                // to `LATENCY` behind a message from another node.
                 assert!(
                     latency_at(0.5) <= expected + LATENCY,
                     "{f}: {:?}",
@@ -44,8 +48,8 @@ fn fault_free_latency_and_message_count_stay_within_bounds() {
     }
 }
 
-/// Returns a schedule with Maelstrom's kinds of partition. `MinorityThird` is omitted, because it would cut no link in
-/// a three-node cluster.
+/// Returns a fault schedule that injects the same kinds of partitions as Maelstrom. `MinorityThird` is omitted, because
+/// it would not cut any link in a three-node cluster.
 fn partitions() -> Schedule {
     let kinds = [
         PartitionKind::One,
@@ -55,8 +59,9 @@ fn partitions() -> Schedule {
     Partition::of(kinds).every(secs(3))
 }
 
-/// Corresponds to `--nemesis partition --nemesis-interval 3`. A partition is active half of the time and cuts off at
-/// most half of the nodes. The other nodes continue once they have a leader.
+/// This test corresponds to `--nemesis partition --nemesis-interval 3`. The network is partitioned half of the time,
+/// and a partition isolates at most half of the nodes. The other nodes keep serving requests once they have a leader,
+/// so more than 70% of all operations must be answered.
 #[test]
 fn majority_stays_available_under_partitions() {
     for node_count in [3, 5] {

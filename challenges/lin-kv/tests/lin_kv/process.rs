@@ -1,4 +1,4 @@
-//! Tests of the binary, started the way a test harness starts it.
+//! Runs the `lin-kv` binary as a child process and talks to it over stdin and stdout, as a test harness does.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -6,18 +6,22 @@ use std::process::{Command, Stdio};
 
 use eddy_bench::time_limit::TimeLimit;
 
-/// Runs the binary as a single node, with `EDDY_DATA_DIR` set to `data_dir` or unset. Returns the replies to
-/// `init` and to each request.
+/// Runs the binary as a one-node cluster, and sends it `init` followed by the given requests. Returns all replies.
+/// Index 0 holds the reply to `init`.
+///
+/// Each request is a JSON object without its enclosing braces. `EDDY_DATA_DIR` is set only if `data_dir` is `Some`.
 fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lin-kv"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     command.stderr(Stdio::null()).env_remove("EDDY_DATA_DIR");
-    // Use a long timeout: a request first waits at least 200 ms for an election, and longer on a busy machine.
+    // The first request must wait for the node to elect itself. That takes at least 200 ms, and longer on a busy
+    // machine, so use a long timeout (60 s).
     command.args(["--request-timeout", "60000"]);
     if let Some(data_dir) = data_dir {
         command.env("EDDY_DATA_DIR", data_dir);
     }
     let mut node = command.spawn().expect("the binary starts");
+    // This guard kills the process if it hangs.
     let _limit = TimeLimit::of(&node);
     let mut input = node.stdin.take().expect("its input is a pipe");
     let mut output = BufReader::new(node.stdout.take().expect("its output is a pipe")).lines();
@@ -37,12 +41,13 @@ fn run(data_dir: Option<&Path>, bodies: &[&str]) -> Vec<String> {
 const WRITE_REQUEST: &str = r#""type":"write","key":1,"value":5"#;
 const READ_REQUEST: &str = r#""type":"read","key":1"#;
 
-/// Tests that run one after another, as with Maelstrom's `--test-count 2`, must be independent. A new process must
-/// therefore not find the previous process's write. Error code 20 means that the key does not exist.
+/// Maelstrom can run several tests in a row (`--test-count 2`), and those tests must be independent. A new process must
+/// therefore not see what the previous process wrote.
 #[test]
 fn process_without_data_dir_starts_with_an_empty_log() {
     assert!(run(None, &[WRITE_REQUEST])[1].contains("write_ok"));
     let read_reply = &run(None, &[READ_REQUEST])[1];
+    // Error code 20 means that the key does not exist.
     assert!(read_reply.contains(r#""code":20"#), "{read_reply}");
 }
 

@@ -1,5 +1,5 @@
-//! Tests recovery from lost disks and from *outages*: faults such as crashes and partitions that hit an idle cluster.
-//! `DESIGN.md` documents the bounds on recovery time.
+//! Tests recovery from lost disks and from *outages*. An outage is a fault, such as a crash or a partition, that occurs
+//! while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::nemesis::{Fault, Kill, Target};
 use eddy_bench::net::Latency;
@@ -50,12 +50,13 @@ fn cluster_survives_disk_loss_during_a_partition() {
     assert_survives_disk_loss_during_partition(node, load);
 }
 
-/// With 20-byte chunks, a snapshot transfer takes dozens of round trips. That is longer than the usual interval between
-/// the leader's snapshots, and each new snapshot would restart the transfer. The follower catches up only if the leader
-/// postpones its snapshots.
+/// This test sends snapshots in 20-byte chunks, so a transfer takes dozens of round trips. The leader would normally
+/// take a new snapshot during that time, which would restart the transfer. The follower can therefore catch up only if
+/// the leader postpones new snapshots.
 #[test]
 fn follower_catches_up_by_snapshot_under_steady_writes() {
     let mut options = options();
+    // Allow snapshots at any log size.
     options.log_bytes_min = 0;
     options.raft.message_bytes_max = 20;
     let run = Simulation::new(1)
@@ -64,5 +65,6 @@ fn follower_catches_up_by_snapshot_under_steady_writes() {
         .nemesis(Kill::of(Target::Node(2)).between(secs(2), secs(4)))
         .run(load().rate(100.0).time_limit(secs(12)));
     run.assert_valid();
+    // The follower must have caught up by 9 s: every operation from then on must get a reply.
     assert_eq!(answered_fraction(&run, secs(9)), 1.0);
 }

@@ -1,4 +1,5 @@
-//! Tests of the one-file Raft in `src/simple.rs`. `EDDY_SEEDS=2000` runs these tests on more seeds.
+//! Tests the single-file Raft implementation in `src/simple.rs`. Set `EDDY_SEEDS=2000` to run the tests with more
+//! seeds.
 
 use std::time::Duration;
 
@@ -10,15 +11,17 @@ use lin_kv::steps::watched::Watched;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// The time allowed for recovery, which is enough for several split votes.
+/// The time allowed for recovery after a fault. It is long enough for several elections that end in a split vote.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
 
-/// Returns a generator of random configurations with every fault except kills, because the one-file Raft has no disk.
+/// Returns a swarm (a generator of random test configurations) that never kills nodes. This Raft implementation has no
+/// disk, so a killed node would lose its state.
 fn swarm() -> Swarm {
     crate::swarm::swarm().without(&[FaultKind::Kill])
 }
 
-/// Runs a configuration, and asserts that the cluster serves requests again after the faults.
+/// Runs a configuration, and asserts that the cluster serves requests again after the faults. Each node is a `Watched`,
+/// which wraps the Raft implementation and reports its state.
 fn run_until_recovered(config: &Configuration) -> Run {
     let run = config
         .simulation()

@@ -1,4 +1,4 @@
-//! Tests what each step of the lesson achieves and how it fails.
+//! Tests what each step of the lin-kv lesson achieves and how it fails. Each step is a `Strategy`.
 
 use std::time::Duration;
 
@@ -13,6 +13,7 @@ use raft::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, is_answered, load, node_of, operations, options};
 
+/// An empty fault schedule. In the schedules below, each line is a command, and `at` is its time in seconds.
 const NO_FAULTS: &str = "";
 
 /// The first node crashes and later restarts.
@@ -21,13 +22,14 @@ const CRASH: &str = r#"
     {"at": 7, "do": "restart", "node": "n0"}
 "#;
 
-/// The first node is cut off from the others, but not from its clients.
+/// The first node is cut off from the other nodes, but not from its clients.
 const PARTITION: &str = r#"
     {"at": 3, "do": "cut", "groups": [["n0"], ["n1", "n2"]]}
     {"at": 7, "do": "heal"}
 "#;
 
-/// While n2 is partitioned, n0 and n1 store the value 2 and then crash. n1 restarts late, so n0 and n2 elect n2.
+/// While n2 is cut off, n0 and n1 store the value 2 and then crash. n0 restarts at once, but n1 restarts late. If n0
+/// has lost its log, its vote can elect n2, which has never seen the value 2.
 const MAJORITY_CRASH: &str = r#"
     {"at": 2, "do": "request", "node": "n0", "body": {"type": "write", "key": "x", "value": 1}}
     {"at": 3, "do": "cut", "groups": [["n0", "n1"], ["n2"]]}
@@ -59,8 +61,9 @@ fn assert_not_linearizable(run: &Run) {
     assert!(explanation.contains("linearizable"), "{explanation}");
 }
 
-/// Returns the fraction of answered operations at n1 and n2, among those that began in `from..to`. An operation is
-/// answered if it succeeded, or failed only because of a missing key or a compare-and-set mismatch.
+/// Returns the fraction of operations that were answered. Counts only operations that were sent to n1 or n2 and began
+/// in `from..to`. An operation is *answered* if it succeeded, or if it failed because of a missing key or a
+/// compare-and-set mismatch.
 fn answered_fraction(run: &Run, from: Duration, to: Duration) -> f64 {
     let selected = operations(run).filter(|(invocation, _)| {
         (from..to).contains(&invocation.time) && node_of(invocation, 3) > 0
@@ -81,7 +84,7 @@ fn copies_strategy_serves_stale_reads_even_without_faults() {
 #[test]
 fn primary_strategy_is_unavailable_while_the_primary_is_down() {
     for_seeds(1, |seed| {
-        // The strategy stays linearizable under a partition. It fails only in availability.
+        // A partition does not break linearizability. The strategy's only weakness is availability.
         run(Strategy::Primary, seed, LATENCY, PARTITION).assert_valid();
         let run = run(Strategy::Primary, seed, LATENCY, CRASH);
         assert_eq!(answered_fraction(&run, secs(3), secs(6)), 0.0);

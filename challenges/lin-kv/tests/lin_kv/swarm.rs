@@ -40,8 +40,9 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     simulation.run(config.load().concurrency(client_count))
 }
 
-/// Crashes lose unsynced bytes. The log and message size limits are low, so that snapshots are frequent and need
-/// several chunks. Only safety is checked, because some operations may never succeed under severe faults.
+/// In these runs, a crashed node loses the bytes that it has not synced to disk. Small size limits for the log and for
+/// messages make snapshots frequent, and split each snapshot into several chunks. The test checks only safety, because
+/// some operations may never succeed under severe faults.
 #[test]
 fn random_faults_preserve_linearizability() {
     swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());
@@ -52,7 +53,7 @@ fn same_seed_gives_same_messages() {
     swarm().assert_repeatable(2, |config| run(config, Strategy::Raft));
 }
 
-/// The leader changes often, and n2 finds an empty disk after every restart.
+/// Node n2 loses the contents of its disk at every restart, while frequent faults force leader changes.
 #[test]
 fn repeated_disk_loss_preserves_linearizability() {
     for_seeds(4, |seed| {

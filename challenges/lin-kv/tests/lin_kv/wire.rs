@@ -1,4 +1,5 @@
-//! Tests that a client reads back exactly the value that it stored, however large the value is.
+//! Tests that a client reads back exactly the value that it stored, including very large integers and nested JSON
+//! values.
 //!
 //! The expected error codes are 10 (not supported), 12 (malformed request), 20 (key does not exist) and 22
 //! (precondition failed).
@@ -10,7 +11,8 @@ use tokio::task::LocalSet;
 
 use crate::cluster::options;
 
-/// Sends requests to a single node, one after the other, and returns the bodies of the replies.
+/// Sends requests to a single node, one after the other, and returns the replies. Each element of `bodies` holds the
+/// JSON fields of one request, without the enclosing braces.
 pub fn send_requests(bodies: &[&str]) -> Vec<String> {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build();
@@ -20,6 +22,7 @@ pub fn send_requests(bodies: &[&str]) -> Vec<String> {
             let disk = Disks::default().open(cx.id(), &mut cx.rng());
             LinKv::new(cx, disk, options())
         };
+        // `Seams` supplies the node with its clock and its random seed.
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
         let mut replies = Vec::new();
         let init = r#""type":"init","node_id":"n1","node_ids":["n1"]"#;
@@ -30,6 +33,7 @@ pub fn send_requests(bodies: &[&str]) -> Vec<String> {
             replies.push(from_node.recv().await.expect("every request is answered"));
         }
         node.abort();
+        // Leave out the reply to `init`.
         replies.split_off(1)
     };
     let runtime = runtime.expect("a runtime");

@@ -1,7 +1,7 @@
 //! Requests and replies between nodes, batched per destination.
 //!
-//! All requests and replies that are ready for the same node at the same time share one message. Under load, many
-//! client requests are in flight between the same nodes, so batching saves most of the messages.
+//! All requests and replies that are ready to be sent to the same node share one message. Under load, two nodes
+//! exchange many requests at once, so batching saves most of the messages.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -20,8 +20,8 @@ use crate::hardened::shop::ShardId;
 /// Identifies a request among all requests of a node, including those from before a restart.
 type RequestId = u64;
 
-/// Number of random bits in the first request ID after a start. The IDs must stay small, because many JSON parsers
-/// represent integers exactly only up to 53 bits.
+/// A node's request IDs start at a random number with this many bits. The IDs must stay below 2^53, because many JSON
+/// parsers cannot represent larger integers exactly.
 const FIRST_ID_BITS: u32 = 48;
 
 /// A batch of requests and replies from one node to another. The wire format is
@@ -46,8 +46,8 @@ pub(crate) struct PendingRequests {
 }
 
 impl PendingRequests {
-    /// Creates an empty table. IDs start at a random number, so that a restarted node ignores late replies to requests
-    /// from before the restart.
+    /// Starts with no pending requests. IDs begin at a random number, so that a restarted node does not mistake a late
+    /// reply to an old request for the reply to a new request.
     pub(crate) fn new(cx: &Context) -> Self {
         let first_id = cx.rng().random::<u64>() >> (u64::BITS - FIRST_ID_BITS);
         Self {
@@ -62,8 +62,8 @@ impl PendingRequests {
     ///
     /// # Errors
     ///
-    /// Returns a timeout error if no reply arrives or `node` could not determine the outcome. In either case, the
-    /// request may have taken effect.
+    /// Returns a timeout error if no reply arrives, or if `node` replies with `ShardReply::Failed`, which means that it
+    /// could not determine the outcome. In either case, the request may have taken effect.
     pub(crate) async fn call(
         &self,
         node: &NodeId,

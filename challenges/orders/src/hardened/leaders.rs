@@ -11,11 +11,11 @@ use crate::hardened::node::{ShopNode, unexpected_reply_error};
 use crate::hardened::replicas::{Replicas, no_replica_error};
 use crate::hardened::shop::{Command, Order, Output, Product, Shard, ShardId};
 
-/// How long a node waits for a reply before it retries. This should exceed most response times, but a longer
-/// timeout wastes more time on a dead leader.
+/// How long a node waits for a reply before it retries. The timeout should exceed most response times. But the longer
+/// it is, the more time a node wastes waiting for a dead leader.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(600);
 
-/// Delay before a retry if no leader is known.
+/// The delay before a retry if no leader is known.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A request to the leader of a shard. Every request is safe to retry.
@@ -28,7 +28,7 @@ pub enum ShardRequest {
     Status(String),
     /// Reads the stock and sales of this product.
     Product(String),
-    /// Reads the list of nodes that joined the cluster after its start.
+    /// Reads the list of nodes that joined the running cluster.
     Joined,
 }
 
@@ -46,7 +46,7 @@ pub enum ShardReply {
     Product(Product),
     /// The nodes that have joined, in join order.
     Joined(Vec<String>),
-    /// The receiver could not determine the outcome.
+    /// The receiver does not know whether the request took effect.
     Failed,
 }
 
@@ -76,8 +76,8 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if none of the contacted nodes leads the shard, in which case the request
-    /// had no effect. Any other failure is a timeout, and the request may have taken effect.
+    /// Returns a "temporarily unavailable" error if none of the contacted nodes leads the shard. The request then had
+    /// no effect. Any other failure is reported as a timeout, and the request may have taken effect.
     pub(crate) async fn call_leader(
         &self,
         cx: &Context,
@@ -100,8 +100,8 @@ impl<R: Replicas> ShopNode<R> {
                     None
                 }
             };
-            // Two nodes may redirect to each other, so wait before following every second redirect. This prevents a
-            // busy loop.
+            // Two nodes may keep redirecting to each other. To prevent a busy loop, never follow two redirects in a row
+            // without waiting.
             should_retry_immediately = leader.is_some() && !should_retry_immediately;
             self.set_cached_leader(shard, leader);
             if !should_retry_immediately {
@@ -118,7 +118,8 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    /// Returns the node to try next: the leader if one is known, or else each of the shard's possible replicas in turn.
+    /// Returns the node to try next. This is the shard's leader, if a leader is known. Otherwise, successive attempts
+    /// cycle through the nodes that may have a replica of the shard.
     fn presumed_leader(&self, cx: &Context, shard: ShardId, attempt: usize) -> NodeId {
         let known_leader = self.replicas().leader(cx, shard);
         let known_leader = known_leader.or_else(|| self.cached_leader(shard));
@@ -163,7 +164,8 @@ impl<R: Replicas> ShopNode<R> {
                     return Ok(self.not_leader_reply(cx, shard));
                 };
                 let mut output = wait_for_outcome(outcome, deadline).await?;
-                // The payment's status depends on an undecided order. Complete the order, and then retry the payment.
+                // The order has no decision yet, so the status of the payment is unknown. Complete the order, and then
+                // retry the payment.
                 if let (Output::Undecided, Command::Pay { order, .. }) = (output, &command) {
                     self.complete_open_order(cx, shard, order, deadline).await?;
                     let Some(outcome) = self.replicas().propose(cx, shard, command) else {
@@ -206,6 +208,7 @@ impl<R: Replicas> ShopNode<R> {
     }
 
     fn not_leader_reply(&self, cx: &Context, shard: ShardId) -> ShardReply {
+        // `view` returns `None` if this node has no replica of the shard.
         let leader = match self.replicas().view(shard, |_| ()) {
             Some(()) => self.replicas().leader(cx, shard),
             None => self.cached_leader(shard),
@@ -214,14 +217,17 @@ impl<R: Replicas> ShopNode<R> {
         ShardReply::NotLeader(remote_leader.map(|leader| leader.to_string()))
     }
 
-    /// Finishes the two-phase commit of an order that is *open*: its home shard, which stores the decision, has
-    /// registered the order but has no decision yet. The client that placed the order may already have received the
-    /// decision, so the order must be completed before its status is reported.
+    /// Finishes the two-phase commit of an order, if the order is still *open*.
+    ///
+    /// Each order has a *home shard*, which records whether the order was accepted. The order is open while its home
+    /// shard has registered it but has not recorded that decision. The coordinator replies to the client before the
+    /// decision is recorded, so the client may already know the decision. An open order must therefore be completed
+    /// before its status is reported.
     ///
     /// # Errors
     ///
-    /// Returns a timeout if the order is not complete by `deadline`, or if this node has lost its leadership and
-    /// does not know the decision yet.
+    /// Returns a timeout error if the order is not complete by `deadline`. Also returns a timeout error if this node
+    /// has lost its leadership and does not know the decision yet.
     async fn complete_open_order(
         &self,
         cx: &Context,
@@ -260,11 +266,11 @@ fn status_and_payment(order: Option<&Order>) -> (OrderStatus, Option<String>) {
     }
 }
 
-/// Waits for an outcome.
+/// Waits for the outcome of a command or a read.
 ///
 /// # Errors
 ///
-/// Returns a timeout if `deadline` passes or this node loses its leadership. The command may still be committed.
+/// Returns a timeout error if `deadline` passes or this node loses its leadership. The command may still be committed.
 async fn wait_for_outcome<T>(outcome: oneshot::Receiver<T>, deadline: Instant) -> Result<T> {
     match timeout_at(deadline, outcome).await {
         Ok(Ok(outcome)) => Ok(outcome),

@@ -1,4 +1,5 @@
-//! The solution: a shop on sharded Raft groups. The crate's documentation introduces these modules.
+//! The final solution: an online shop whose data is sharded across Raft groups. The crate-level documentation describes
+//! these modules.
 
 pub mod archive;
 pub(crate) mod batching;

@@ -1,4 +1,4 @@
-//! A node of the shop, which translates client requests into requests to shard leaders.
+//! A node of a sharded online shop. The node translates client requests into requests to shard leaders.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use crate::hardened::shop::{Command, OrderForm, Output, Product, Shard, ShardId}
 use crate::hardened::statistics::{Sales, Statistics};
 use crate::{Options, Reply, Request};
 
-/// A node of the shop. `R` holds its shard replicas, and implements the replication strategy.
+/// A node of the shop. The type `R` stores the node's shard replicas and implements the replication strategy.
 pub(crate) struct ShopNode<R>(Rc<Inner<R>>);
 
 impl<R> Clone for ShopNode<R> {
@@ -29,7 +29,7 @@ impl<R> Clone for ShopNode<R> {
 struct Inner<R> {
     replicas: R,
     sharding: Sharding,
-    /// The nodes that may have a replica of each shard, initial replicas first.
+    /// For each shard, the nodes that may have a replica. Each list starts with the shard's initial nodes.
     contacts: BTreeMap<ShardId, Vec<NodeId>>,
     /// The cached leader of each shard, learned from the latest reply or redirect.
     leaders: RefCell<BTreeMap<ShardId, NodeId>>,
@@ -40,7 +40,8 @@ struct Inner<R> {
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Creates a node. `contacts` lists the nodes that may have a replica of each shard, initial replicas first.
+    /// Creates a node. For each shard, `contacts` lists the nodes that may have a replica, starting with the shard's
+    /// initial nodes.
     pub(crate) fn new(
         cx: &Context,
         replicas: R,
@@ -75,7 +76,7 @@ impl<R: Replicas> ShopNode<R> {
         &self.0.statistics
     }
 
-    /// Returns the nodes that may have a replica of each shard.
+    /// Returns, for each shard, the nodes that may have a replica.
     pub(crate) fn contacts(&self) -> &BTreeMap<ShardId, Vec<NodeId>> {
         &self.0.contacts
     }
@@ -98,7 +99,7 @@ impl<R: Replicas> ShopNode<R> {
         Instant::now() + self.0.request_timeout
     }
 
-    /// Handles a client request, or a sales update from another node.
+    /// Handles a client request, or a message with sales statistics from another node.
     pub(crate) async fn serve(&self, request: Request, cx: &Context) -> Result<Reply> {
         let deadline = self.deadline();
         Ok(match request {
@@ -115,6 +116,7 @@ impl<R: Replicas> ShopNode<R> {
                 };
                 match self.execute(cx, shard, command, deadline).await? {
                     Output::Done => Reply::RestockOk {},
+                    // The shard refused the restock, because the product's total would overflow.
                     Output::Decided(false) => return Err(overflow_error("restocks", &product)),
                     output => return Err(unexpected_reply_error(output)),
                 }
@@ -178,7 +180,8 @@ impl<R: Replicas> ShopNode<R> {
         }
     }
 
-    /// Returns the sales of a product, which may be stale.
+    /// Returns a product's sales statistics, possibly from stale data. Tries the local replica first, then this node's
+    /// cached statistics, and finally the shard's leader.
     async fn read_sales(&self, cx: &Context, product: String, deadline: Instant) -> Result<Sales> {
         let shard = self.0.sharding.shard_of_product(&product);
         let product_sales = |shard: &Shard| Sales::from(&shard.product(&product));
@@ -191,8 +194,8 @@ impl<R: Replicas> ShopNode<R> {
         Ok(sales)
     }
 
-    /// Groups the lines of an order, each a product and a quantity, by shard. Quantities of the same product are added
-    /// together.
+    /// Splits an order into one part per shard. Each element of `lines` is a product and a quantity. If a product
+    /// occurs in several lines, its quantities are added together.
     ///
     /// # Errors
     ///
@@ -215,12 +218,14 @@ impl<R: Replicas> ShopNode<R> {
         let parts = parts.into_iter();
         let parts = parts.map(|(shard, part)| (shard, part.into_iter().collect()));
         let parts = parts.collect();
+        // The order's home shard records whether the order was accepted, and stores its payments.
         let home = self.0.sharding.shard_of_order(&order);
         Ok(Rc::new(OrderForm { order, home, parts }))
     }
 }
 
-/// Returns the error for a request that would overflow a count of items.
+/// Returns the error for a request that would overflow a count of items. `subject` names what was being added up, such
+/// as "restocks".
 fn overflow_error(subject: &str, product: &str) -> Error {
     let max = u64::MAX;
     Error::abort(format!(

@@ -1,17 +1,19 @@
-//! Step 5, the solution: the coordinator of two-phase commit.
+//! The coordinator of two-phase commit. It is part of the final solution, step 5 in the crate's README.
 //!
-//! The node that receives an order coordinates it:
+//! Products are partitioned across shards. Each order also has a *home shard*, which stores the decision to accept or
+//! reject the order. The node that receives an order from a client coordinates it in three phases:
 //!
-//! 1. It sends *begin* to the order's home shard, which will later store the decision. In parallel, it sends *reserve*
-//!    to the shard of every product. Each of those shards votes yes if it can reserve the items, and no otherwise. If
-//!    all products are in one shard, that shard sells them immediately, and the client gets its reply after this phase.
-//! 2. It sends *settle* to the shard of every product. The shards sell the items, or release their reservations if
-//!    any shard voted no. Then the client gets its reply.
-//! 3. It sends *decide* to the home shard, which closes the order.
+//! 1. The coordinator sends `Begin` to the home shard. In parallel, it sends `Reserve` to the shard of every product.
+//!    Each of those shards votes yes if it can reserve the items, and no otherwise. As a shortcut, if one shard has all
+//!    the products, that shard sells the items immediately, and the client gets its reply after this phase.
+//! 2. The coordinator sends `Settle` to the shard of every product. If all shards voted yes, they sell the items.
+//!    Otherwise they release their reservations. Then the client gets its reply.
+//! 3. The coordinator sends `Decide` to the home shard, which records the decision.
 //!
-//! The decision is fixed after phase 1, because every vote is final. All commands are idempotent, and a shard keeps
-//! the order open until it has executed its last command for that order. If the coordinator crashes, the leader of
-//! any shard with the order still open runs all phases again.
+//! Every vote is final, so the decision cannot change after phase 1. An order is *open* at a shard from phase 1 until
+//! the shard has executed its last command for that order. If the coordinator crashes, the order stays open at some
+//! shard, and that shard's leader *recovers* the order by running all phases again. This is safe because all commands
+//! are idempotent.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -26,23 +28,23 @@ use crate::hardened::node::ShopNode;
 use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Command, OrderForm, Output, ShardId};
 
-/// The interval at which leaders scan for open orders. An order that is open in two consecutive scans is
-/// recovered. A shorter interval would recover orders whose coordinator is still working on them.
+/// The interval at which a shard's leader scans for open orders. The leader recovers an order that is open in two
+/// consecutive scans. With a shorter interval, it would also recover orders that a coordinator is still working on.
 const RECOVERY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Maximum number of orders that a node recovers at the same time.
 const MAX_RECOVERIES: usize = 100;
 
-/// A node's progress in recovering orders, which means running all phases of an order that was left open.
+/// Tracks the open orders that this node may need to recover, and the recoveries that are running.
 #[derive(Debug, Default)]
 pub(crate) struct Recovery {
-    /// Orders that were open in the last scan.
+    /// The IDs of the orders that were open in the previous scan.
     previously_open: RefCell<BTreeSet<String>>,
-    /// Orders that are being recovered.
+    /// The IDs of the orders that are being recovered.
     in_progress: RefCell<BTreeSet<String>>,
 }
 
-/// The outcome of an order after the shards of all its products have settled it.
+/// The state of an order after phase 2.
 struct Settlement {
     accepted: bool,
     /// True if the home shard has recorded the decision.
@@ -50,12 +52,13 @@ struct Settlement {
 }
 
 impl<R: Replicas> ShopNode<R> {
-    /// Reserves and settles an order, and closes it in the background. Returns whether the order was accepted.
+    /// Runs phases 1 and 2 of an order, and starts phase 3 in the background. Returns whether the order was accepted.
+    /// `form` holds the order's ID, home shard and items.
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no shard has received or will receive the order. Any other failure is a
-    /// timeout, in which case the shards that received the order complete it later.
+    /// Returns "temporarily unavailable" if the order has not reached any shard and never will. Any other failure is
+    /// reported as a timeout. After a timeout, the shards that received the order will recover it.
     pub(crate) async fn place_order(
         &self,
         cx: &Context,
@@ -67,7 +70,7 @@ impl<R: Replicas> ShopNode<R> {
         if !settlement.is_recorded {
             let (node, form) = (self.clone(), Rc::clone(form));
             cx.spawn_with(async move |cx| {
-                // If this fails, the home shard recovers the order.
+                // If this fails, the order stays open at its home shard, whose leader will recover it.
                 let _ = node
                     .close_order(&cx, &form, &settlement, node.deadline())
                     .await;
@@ -126,8 +129,10 @@ impl<R: Replicas> ShopNode<R> {
         })
     }
 
-    /// Records the decision at the home shard. If all products are in one shard, also sends that shard the *settle*
-    /// command that was skipped earlier, which closes the order there.
+    /// Runs phase 3, which records the decision at the home shard.
+    ///
+    /// An order whose products are all in one shard has skipped phase 2, so it is still open at that shard. In that
+    /// case, this function also sends `Settle` to the shard.
     async fn close_order(
         &self,
         cx: &Context,
@@ -152,7 +157,7 @@ impl<R: Replicas> ShopNode<R> {
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no command was or will be executed. Any other failure is a timeout.
+    /// Returns "temporarily unavailable" if all commands definitely failed. Any other failure is reported as a timeout.
     pub(crate) async fn execute_all(
         &self,
         cx: &Context,
@@ -165,7 +170,7 @@ impl<R: Replicas> ShopNode<R> {
             let node = self.clone();
             cx.spawn_with(async move |cx| {
                 let output = node.execute(&cx, shard, command, deadline).await;
-                // The receiver is gone if the request was canceled.
+                // Sending fails only if the caller was canceled, and then nobody needs the result.
                 let _ = sender.send(output);
             });
             outcomes.push(outcome);
@@ -200,7 +205,7 @@ impl<R: Replicas> ShopNode<R> {
             {
                 let node = self.clone();
                 cx.spawn_with(async move |cx| {
-                    // If this fails, the order stays open, and the next scan retries it.
+                    // If this fails, the order stays open, and the next scan starts another recovery.
                     let _ = node.run_all_phases(&cx, &form, node.deadline()).await;
                     node.recovery().in_progress.borrow_mut().remove(&form.order);
                 });

@@ -10,10 +10,10 @@ use crate::hardened::shop::ShardId;
 /// Number of replicas of a shard.
 pub(crate) const REPLICAS: usize = 3;
 
-/// The shard that stores the list of joined nodes.
+/// The shard that records which nodes have joined the cluster.
 pub(crate) const CONFIGURATION_SHARD: ShardId = 0;
 
-/// The nodes that may hold a shard, in order of preference.
+/// A list of nodes, in order of preference for holding a shard.
 pub(crate) type Ranking = Vec<NodeId>;
 
 /// Places shards on nodes with a consistent-hash ring.
@@ -21,13 +21,14 @@ pub(crate) type Ranking = Vec<NodeId>;
 pub(crate) struct Placement {
     shards: u32,
     nodes: Vec<NodeId>,
-    /// Number of nodes, at the start of `nodes`, that initially hold shards. The others are spares, which join
-    /// later.
+    /// The first `initial_node_count` entries of `nodes` hold shards from the start. The remaining nodes are *spares*,
+    /// which join the cluster later.
     initial_node_count: usize,
 }
 
 impl Placement {
-    /// Creates a placement in which the last `spares` nodes start without shards. The first node is never a spare.
+    /// Creates a placement of `shards` shards. The last `spares` entries of `nodes` are spares, but the first node is
+    /// never a spare.
     pub(crate) fn new(shards: u32, nodes: &[NodeId], spares: usize) -> Self {
         Self {
             shards,
@@ -36,6 +37,7 @@ impl Placement {
         }
     }
 
+    /// Returns the number of shards.
     pub(crate) fn shards(&self) -> u32 {
         self.shards
     }
@@ -65,8 +67,8 @@ impl Placement {
         rankings
     }
 
-    /// Returns the nodes to contact when looking for each shard. A shard may have moved anywhere, so this lists all
-    /// nodes, with the initial replicas first.
+    /// Returns a list of nodes to contact for each shard. A shard may have moved to any node, so each list contains all
+    /// nodes, starting with the shard's initial replicas.
     pub(crate) fn contacts(&self) -> BTreeMap<ShardId, Ranking> {
         let mut rankings = self.initial_replicas();
         for ranking in rankings.values_mut() {
@@ -77,8 +79,11 @@ impl Placement {
         rankings
     }
 
-    /// Ranks the nodes for each shard. `joined` lists the spares that have joined. The first three live nodes should
-    /// hold the shard. Adding a node moves few shards, because the other nodes keep their order in every ranking.
+    /// Ranks the nodes for each shard. A shard belongs on the first `REPLICAS` live nodes in its ranking. `joined`
+    /// lists the spares that have joined the cluster.
+    ///
+    /// When a node joins, the existing nodes keep their relative order in every ranking. A replica therefore moves only
+    /// if the new node displaces it.
     pub(crate) fn rankings(&self, joined: &[NodeId]) -> BTreeMap<ShardId, Ranking> {
         let joined = joined
             .iter()

@@ -1,11 +1,12 @@
-//! The protocol by which spares, which are nodes that start without shards, register with the cluster and so join it.
+//! The protocol by which spare nodes join the cluster. A *spare* is a node that starts without any shards.
 //!
-//! A new node sends a join request to the leader of the [configuration shard](CONFIGURATION_SHARD), which stores the
-//! list of joined nodes. The leader resends the list to each node until it receives an acknowledgement. A restarted
-//! node requests the list.
+//! The [configuration shard](CONFIGURATION_SHARD) stores the list of *joined nodes*, the spares that have registered so
+//! far. A spare registers by sending a join request to that shard's leader. The leader keeps sending the list to each
+//! node until the node acknowledges it. A node also fetches the list whenever it starts.
 //!
-//! The list only grows, so a longer list is newer. The list determines only the desired placement of shards. The
-//! actual placement is the configuration of each Raft group, so it is safe for nodes to have different lists.
+//! The list only grows, so a longer list is newer. It is safe for nodes to have different versions of the list, because
+//! the list determines only where shards *should* be placed. Where a shard actually is depends on the membership of its
+//! Raft group.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Command, Shard};
 use crate::hardened::statistics::ACK_TIMEOUT;
 
-/// The interval between retries, both for sending the list and for requests to the configuration shard.
+/// The time to wait before resending the list, or before retrying a request to the configuration shard.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A node's registration settings.
@@ -32,11 +33,11 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct Registration {
     /// True if the cluster has spares. Without spares, the protocol does not run.
     has_spares: bool,
-    /// The delay between this node's start and its registration; `None` if this node is not a spare.
+    /// How long this node waits after its start before it registers, or `None` if this node is not a spare.
     delay: Option<Duration>,
 }
 
-/// The list of joined nodes, sent by the leader of the configuration shard:
+/// The list of joined nodes, as the leader of the configuration shard sends it to its peers. An example is
 /// `{"type": "joined", "joined": ["n5", "n6"]}`.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type", rename = "joined")]
@@ -48,11 +49,12 @@ pub struct JoinedMessage {
 #[derive(Deserialize)]
 struct JoinedOk {}
 
-/// For each node, the length of the latest list that the node has acknowledged.
+/// For each peer, the length of the latest list that it has acknowledged. The length serves as a version number.
 type AckedLengths = Rc<RefCell<BTreeMap<NodeId, usize>>>;
 
 impl Registration {
     pub(crate) fn new(cx: &Context, placement: &Placement, options: &Options) -> Self {
+        // The spares join one at a time, `join_interval` apart.
         let delay = |spare: usize| options.join_interval * (spare as u32 + 1);
         Self {
             has_spares: placement.has_spares(),
@@ -62,7 +64,8 @@ impl Registration {
 }
 
 impl ShopNode<Groups> {
-    /// Registers this node if it is a spare, and distributes the list of joined nodes.
+    /// Fetches the list of joined nodes, and registers this node if it is a spare. From then on, distributes the list
+    /// whenever this node leads the configuration shard.
     pub(crate) async fn run_registration(&self, cx: &Context, registration: Registration) {
         if !registration.has_spares {
             return;
@@ -84,7 +87,7 @@ impl ShopNode<Groups> {
         }
     }
 
-    /// Retries a request to the leader of the configuration shard until it succeeds.
+    /// Sends a request to the leader of the configuration shard, and retries until the request succeeds.
     async fn retry_until_ok(
         &self,
         cx: &Context,
@@ -111,8 +114,8 @@ impl ShopNode<Groups> {
     fn broadcast_joined(&self, cx: &Context, acked_lengths: &AckedLengths) {
         let leader = self.replicas().leader(cx, CONFIGURATION_SHARD);
         if leader.is_none_or(|leader| *leader != *cx.id()) {
-            // This node is not the leader. Discard the acknowledgements, which may be stale by the time it leads again,
-            // because a peer forgets the list when it restarts.
+            // This node is not the leader, so discard the acknowledgements. They could be stale when this node next
+            // becomes leader, because a peer that restarts in the meantime forgets the list.
             acked_lengths.borrow_mut().clear();
             return;
         }
@@ -135,7 +138,7 @@ impl ShopNode<Groups> {
             let call = cx.call_within::<JoinedOk>(ACK_TIMEOUT, peer, &message);
             let (acked_lengths, peer) = (Rc::clone(acked_lengths), peer.clone());
             cx.spawn(async move {
-                // Without an acknowledgement, the next round sends the list again.
+                // If no acknowledgement arrives, the next call of `broadcast_joined` sends the list again.
                 if call.await.is_ok() {
                     acked_lengths.borrow_mut().insert(peer, count);
                 }

@@ -1,4 +1,4 @@
-//! The interface to a node's shard replicas. Every replication strategy implements it.
+//! The interface to the shard replicas on one node. Every replication strategy implements this interface.
 
 use std::rc::Rc;
 
@@ -7,10 +7,10 @@ use tokio::sync::oneshot;
 
 use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
 
-/// The replicas of shards on one node.
+/// The shard replicas on one node.
 pub(crate) trait Replicas: 'static {
-    /// Executes a command on all replicas of a shard. Returns a receiver for the output, or `None` if this node
-    /// does not lead the shard. The receiver fails if this node cannot determine the outcome.
+    /// Executes a command on all replicas of a shard. Returns a receiver for the command's output, or `None` if this
+    /// node does not lead the shard. The receiver yields an error if this node cannot determine the command's outcome.
     fn propose(
         &self,
         cx: &Context,
@@ -25,20 +25,21 @@ pub(crate) trait Replicas: 'static {
     /// Calls `view` with the local state of a shard. Returns `None` if this node does not hold a replica.
     fn view<T>(&self, shard: ShardId, view: impl FnOnce(&Shard) -> T) -> Option<T>;
 
-    /// Returns an order from the local replica of `shard`, which must be the order's home shard (the shard that stores
-    /// its decision). The default implementation looks only in memory, so a strategy that moves orders to disk must
-    /// override it.
+    /// Looks up an order by its ID in the local replica of `shard`. That shard must be the order's *home shard*, which
+    /// records whether the order was accepted.
+    ///
+    /// The default implementation looks only in memory. A strategy that moves orders to disk must override this method.
     ///
     /// # Errors
     ///
-    /// Returns a timeout if this node does not hold a replica of the shard, and a crash error if its disk cannot be
-    /// read.
+    /// Returns a `timeout` error if this node does not hold a replica of the shard. Returns a `crash` error if this
+    /// node cannot read its disk.
     fn order(&self, shard: ShardId, order: &str) -> Result<Option<Order>> {
         let order = self.view(shard, |shard| shard.order(order).cloned());
         order.ok_or_else(no_replica_error)
     }
 
-    /// Returns the nodes with a replica of a shard, as far as this node knows.
+    /// Returns the nodes that hold a replica of a shard, as far as this node knows.
     fn members(&self, shard: ShardId) -> Vec<NodeId>;
 
     /// Returns the leader of a shard, as far as this node knows.
@@ -47,7 +48,8 @@ pub(crate) trait Replicas: 'static {
     /// Records that the leader of a shard did not reply to a request.
     fn suspect_leader(&self, _shard: ShardId) {}
 
-    /// Returns the open orders, whose two-phase commit is unfinished, in the shards that this node leads.
+    /// Returns the open orders in the shards that this node leads. An order is *open* until its two-phase commit has
+    /// finished.
     fn open_orders(&self, cx: &Context) -> Vec<Rc<OrderForm>>;
 
     /// Runs the background work of the replicas.

@@ -1,13 +1,14 @@
 //! A consistent-hash ring with virtual nodes (Karger et al., "Consistent Hashing and Random Trees",
 //! 1997).
 //!
-//! Each member owns many points (its virtual nodes) on a circle. A key is hashed onto the same circle, and belongs to
-//! the owner of the next point. When a member is added, keys move only to that member.
+//! Each member of the ring owns many points (its virtual nodes) on a circle. A key is hashed onto the same circle, and
+//! belongs to the owner of the next point. Adding a member moves some keys to the new member, but never moves a key
+//! between existing members.
 
 use glomers::stable_hash;
 
-/// Number of points per member. With 128, a member's share of the keys has a standard deviation of about 9%
-/// (1/√128) of the mean. Fewer points increase the deviation, and more points cost memory.
+/// The number of points per member. With 128 points, the number of keys per member has a relative standard deviation of
+/// about 9% (1/√128). Fewer points increase the deviation, and more points cost memory.
 pub const POINTS: u32 = 128;
 
 /// A ring of members, which are numbered from 0.
@@ -38,7 +39,8 @@ impl Ring {
         self.owners(key, 1)[0]
     }
 
-    /// Returns the first `count` distinct members at or after a key's position, or all members if there are fewer.
+    /// Walks around the ring from a key's position, and returns the first `count` distinct members that it finds.
+    /// Returns all members if the ring has fewer than `count`.
     pub fn owners(&self, key: &str, count: usize) -> Vec<u32> {
         let hash = hash(key);
         let start = self.points.partition_point(|(point, _)| *point < hash);
@@ -56,9 +58,9 @@ impl Ring {
     }
 }
 
-/// Hashes a key with FNV-1a and the MurmurHash3 finalizer. The finalizer is needed because the FNV-1a hashes of
-/// similar names differ only in their low bits. Unlike the standard library's hash, the result is the same in every
-/// build.
+/// Hashes a key with FNV-1a (`stable_hash`), followed by the MurmurHash3 finalizer. The finalizer is needed because the
+/// FNV-1a hashes of similar names differ only in their low bits. Unlike the standard library's hasher, this function
+/// gives the same result in every build.
 fn hash(key: &str) -> u64 {
     let mut hash = stable_hash(key.as_bytes());
     for factor in [0xff51_afd7_ed55_8ccd, 0xc4ce_b9fe_1a85_ec53] {
@@ -89,6 +91,7 @@ mod tests {
                     moved_count += 1;
                 }
             }
+            // The new member should take about `1 / (members + 1)` of the keys. Allow 50% more.
             assert!(f64::from(moved_count) <= 1.5 / f64::from(members + 1) * f64::from(KEYS));
         }
     }

@@ -1,8 +1,9 @@
-//! Distributes sales statistics to the nodes that have no replica of the product's shard.
+//! Distributes each product's sales statistics to the nodes that have no replica of that product's shard.
 //!
 //! Once per round, the leader of a shard sends each peer the statistics that the peer has not acknowledged yet. The
-//! order count and the item count only grow, so the receiver keeps the larger values, and messages may be lost,
-//! duplicated or reordered. A node that has no statistics for a product yet requests them from the shard's leader.
+//! statistics are counters that only grow, and the receiver keeps the larger values. Lost, duplicated or reordered
+//! messages are therefore harmless. If a node has not received a product's statistics yet, it requests them from the
+//! shard's leader.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,8 +19,8 @@ use crate::hardened::shop::{Product, Shard, ShardId};
 /// The time between rounds.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long to wait for an acknowledgement. If round trips took longer than this, every round would resend the same
-/// sales. A generous timeout is cheap: it only keeps more calls open during a partition.
+/// How long to wait for an acknowledgement. This timeout must exceed the round-trip time, or else every round would
+/// resend the same sales. A generous timeout is cheap: its only cost is that more RPCs stay pending during a partition.
 pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The sales of a product.
@@ -55,7 +56,8 @@ pub(crate) struct Statistics {
 }
 
 impl Statistics {
-    /// Returns the latest sales received for a product that has no replica on this node.
+    /// Returns the latest sales of `product` that this node has received from other nodes. This is meant for products
+    /// whose shard has no replica on this node.
     pub(crate) fn sales(&self, product: &str) -> Option<Sales> {
         self.received_sales.borrow().get(product).copied()
     }
@@ -135,7 +137,8 @@ impl<R: Replicas> ShopNode<R> {
         led_shards
     }
 
-    /// Sends `peer` its unacknowledged statistics for `led_shards`, the shards that this node leads.
+    /// Sends `peer` the statistics that it has not acknowledged yet. `led_shards` lists the shards that this node
+    /// leads.
     fn send_sales(&self, cx: &Context, peer: &NodeId, led_shards: &[ShardId]) {
         let mut sales_by_shard = Vec::new();
         let has_replica = |shard: ShardId| self.replicas().members(shard).contains(peer);

@@ -1,7 +1,7 @@
-//! Step 2: primary-backup replication. The live node with the highest ID is the primary.
+//! Step 2 of the lesson: primary-backup replication. The live node with the highest ID is the primary.
 //!
-//! **Wrong**: each side of a partition assumes that the other side has crashed and elects its own primary, so both
-//! sides sell the same items.
+//! **Wrong** during a partition: each side assumes that the other side has crashed, and elects its own primary. The two
+//! primaries can then sell the same item twice.
 
 use std::rc::Rc;
 
@@ -11,7 +11,7 @@ use leader_election::bully::Message;
 
 use crate::steps::primary::{ExecutedCommand, PrimaryBackup, Step};
 
-/// Uses the leader elected by the Bully algorithm as the primary.
+/// Chooses the primary with the Bully leader election algorithm.
 pub(crate) struct HighestId(Rc<Bully>);
 
 impl HighestId {
@@ -34,7 +34,7 @@ impl Step for HighestId {
         let replicas = replicas.clone();
         cx.spawn_with(async move |cx| {
             replicas.replicate(&cx, &executed).await;
-            // All live backups have the command. The client may have timed out by now.
+            // All live backups now have the command. The output is discarded if the request has timed out.
             let _ = executed.reply_sender.send(executed.output);
         });
     }
@@ -42,7 +42,7 @@ impl Step for HighestId {
     fn join_cluster(&self, replicas: &PrimaryBackup, cx: &Context) {
         let (bully, replicas) = (Rc::clone(&self.0), replicas.clone());
         cx.spawn_with(async move |cx| {
-            // Copy the state from the primary first, because a restarted node has lost its state.
+            // A restarted node has lost its state. Fetch the primary's state before joining the election.
             replicas.fetch_all_states(&cx).await;
             replicas.set_ready();
             bully.run(&cx).await;

@@ -1,9 +1,13 @@
-//! The steps that lead to the solution.
+//! The steps of the lesson. Each step is a version of the online shop, and the steps lead up to the final solution.
 //!
-//! All steps use the node from module `hardened::node`. Modules `one_node` and `bully` are steps 1 and 2, and module
-//! `ring` is a variant of step 2. Steps 3 to 5 replicate their shards with the Raft groups from module
-//! `hardened::consensus`. Step 3 has a single shard, step 4 splits orders across shards (module `parts`), and step 5
-//! commits them atomically (module `hardened::orders`).
+//! - Step 1 (module `one_node`) keeps all data on one node.
+//! - Step 2 (module `bully`) adds primary-backup replication. Module `ring` is a variant of this step.
+//! - Step 3 replicates a single shard with Raft.
+//! - Step 4 (module `parts`) splits each order across several shards.
+//! - Step 5 (module `hardened::orders`) commits an order atomically across its shards.
+//!
+//! All steps share the node implementation in `hardened::node`. Steps 3 to 5 also share the Raft groups in
+//! `hardened::consensus`.
 
 pub(crate) mod bully;
 pub(crate) mod one_node;

@@ -1,6 +1,7 @@
-//! Step 1: the first node holds the stock, and the other nodes forward requests to it.
+//! Step 1 of the lesson: the first node holds the shop's entire stock, and the other nodes forward requests to it.
 //!
-//! That node is a single point of failure. The shop is unavailable while it is down, and a restart loses everything.
+//! The first node is a single point of failure. While that node is down, the shop is unavailable. When that node
+//! restarts, all data is lost.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,7 +13,7 @@ use tokio::sync::oneshot;
 use crate::hardened::replicas::{Replicas, ready_receiver};
 use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 
-/// The only shard, which has all products and orders.
+/// The only shard. It contains all products and all orders.
 const SHARD: ShardId = 0;
 
 /// Unreplicated storage: a single node holds all the stock.
@@ -33,7 +34,7 @@ impl OneNode {
         }
     }
 
-    /// Returns the nodes that hold each shard.
+    /// Returns the nodes to contact for each shard.
     pub(crate) fn contacts(&self) -> BTreeMap<ShardId, Vec<NodeId>> {
         BTreeMap::from([(SHARD, self.members(SHARD))])
     }
@@ -69,8 +70,8 @@ impl Replicas for OneNode {
     }
 
     fn open_orders(&self, _: &Context) -> Vec<Rc<OrderForm>> {
-        // An order is open only while its commit is unfinished. That never happens here, because the only shard decides
-        // every order immediately.
+        // An open order is an order whose two-phase commit is unfinished. There are none here, because a single shard
+        // decides every order immediately.
         Vec::new()
     }
 }

@@ -1,7 +1,8 @@
-//! Step 4: each shard has its own log, and independently sells its part of an order (the ordered products that it
-//! holds).
+//! Step 4 of the lesson: each shard has its own Raft log. An order is split into *parts*, one for each shard that holds
+//! any of the ordered products. Each shard sells its part independently.
 //!
-//! **Wrong**: there is no atomic commit. If one shard lacks stock, the other shards have still sold their parts.
+//! **Wrong**: there is no atomic commit. If one shard is out of stock, the order is rejected, but the other shards sell
+//! their parts anyway.
 
 use std::rc::Rc;
 
@@ -12,12 +13,12 @@ use crate::hardened::replicas::Replicas;
 use crate::hardened::shop::{Command, OrderForm, Output, Quantities, ShardId};
 
 impl<R: Replicas> ShopNode<R> {
-    /// Sells the parts of an order at their shards. Returns whether every part was sold.
+    /// Asks each shard to sell its part of an order. Returns whether every part was sold.
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no shard has received or will receive its part. Any other failure is a
-    /// timeout.
+    /// Returns "temporarily unavailable" if the order definitely had no effect on any shard. Reports any other failure
+    /// as a timeout.
     pub(crate) async fn sell_parts(&self, cx: &Context, form: &OrderForm) -> Result<bool> {
         let deadline = self.deadline();
         let sell_command = |(shard, quantities): &(ShardId, Quantities)| {

@@ -1,14 +1,14 @@
-//! A variant of step 2 (primary-backup replication): a consistent-hash ring assigns products to shards, and the first
-//! live replica of each shard is its primary.
+//! A variant of the lesson's step 2 (primary-backup replication). A consistent-hash ring assigns products to shards.
+//! Each shard has an ordered list of member nodes, and the first live member is the primary.
 //!
-//! **Wrong** in a partition, like step 2: each side has its own primary, and both sell the same items. A crash can also
-//! lose an order, because the primary replies before it replicates.
+//! **Wrong**, like step 2: during a partition, each side has its own primary, so the same item can be sold twice. A
+//! crash can also lose an order, because the primary replies without waiting for the backups.
 
 use glomers::prelude::*;
 
 use crate::steps::primary::{ExecutedCommand, PrimaryBackup, Step};
 
-/// Chooses the first live member of each shard as its primary.
+/// Chooses a shard's first live member to be the primary.
 pub(crate) struct FirstLive;
 
 impl Step for FirstLive {
@@ -29,7 +29,7 @@ impl Step for FirstLive {
         cx: &Context,
     ) {
         replicas.send_to_backups(cx, &executed);
-        // The client may have timed out.
+        // The output is discarded if the request has timed out.
         let _ = executed.reply_sender.send(executed.output);
     }
 

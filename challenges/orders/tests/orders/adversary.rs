@@ -1,5 +1,5 @@
-//! Runs the solution and the steps of the lesson against the adversary, a fault injector that watches the run and
-//! targets the leader.
+//! Runs strategies for the orders workload against the *adversary*, a nemesis that watches the run and attacks the
+//! leader.
 
 use eddy_bench::simulation::{FaultKind, Swarm};
 
@@ -7,8 +7,10 @@ use crate::attack::{Traffic, assert_finds, assert_survives_unless_vacuous, has_a
 use crate::cluster::Strategy;
 use crate::swarm::{has_sold_nothing, run, swarm};
 
-/// Asserts that the adversary causes no anomaly in any run of `swarm`, a set of randomly generated configurations. A
-/// severe attack can block all orders, which leaves the checker nothing to check. Such a run passes.
+/// Asserts that the adversary causes no anomaly in any run of `swarm`, a generator of random test configurations.
+///
+/// A severe attack can block all orders. A run that sells nothing is *vacuous*: the checker has nothing to check, and
+/// the run passes.
 fn assert_step_survives(swarm: Swarm, step: Strategy) {
     assert_survives_unless_vacuous(swarm, Traffic::BetweenNodes, has_sold_nothing, |config| {
         run(config, step)
@@ -30,6 +32,7 @@ fn one_node_strategy_survives_adversary_without_kills() {
     assert_step_survives(swarm().without(&[FaultKind::Kill]), Strategy::OneNode);
 }
 
+/// In the bully strategy, the node with the highest ID becomes the primary.
 #[test]
 fn adversary_finds_split_brain_in_bully_strategy() {
     let swarm = swarm().without(&[FaultKind::Kill]);

@@ -1,4 +1,4 @@
-//! Tests the latency and the message count of the sharded strategy.
+//! Tests the latency and the message count of `Strategy::Sharded`, which divides a shop's products among shards.
 
 use std::fmt;
 use std::time::Duration;
@@ -13,7 +13,8 @@ use raft::Disks;
 
 use crate::cluster::{LATENCY, SYNC_TIME, Strategy, cluster, node_factory};
 
-/// The extra latency allowed under load. Under that load, even a request that a node serves locally takes 1 to 4 ms.
+/// The extra latency that the tests allow at the request rate of `load()`. At that rate, even a request that a node
+/// serves locally takes 1 to 4 ms.
 const LOAD_ALLOWANCE: Duration = ms(4);
 
 fn load() -> Load {
@@ -28,6 +29,7 @@ fn is_single_shard(order: &Operation) -> bool {
     let shards = 0..Options::default().shards;
     let ring = Ring::new(shards.map(|shard| format!("shard{shard}")));
     let shard_of = |product: &str| ring.owner(&format!("product/{product}"));
+    // An order is a list of line items, and each line item starts with the product's name.
     let lines = order.value.get("lines").and_then(|lines| lines.as_seq());
     let products = lines.expect("orders have lines").iter();
     let products = products.map(|line| line.as_seq().and_then(|line| line[0].as_str()));
@@ -36,7 +38,7 @@ fn is_single_shard(order: &Operation) -> bool {
     shards.all(|shard| Some(shard) == first)
 }
 
-/// Latencies of orders, in ascending order.
+/// The latencies of a run's orders. Each list is sorted from fastest to slowest.
 #[derive(Default)]
 struct Latencies {
     single_shard: Vec<Duration>,
@@ -82,7 +84,7 @@ impl fmt::Display for Latencies {
     }
 }
 
-/// Runs a load on five nodes whose syncs take `sync_time`, and returns the latencies of orders.
+/// Runs `load` on five nodes, and returns the latencies of the orders. Each disk sync takes `sync_time`.
 fn measure_latencies(seed: Seed, sync_time: Duration, load: Load) -> Latencies {
     let nodes = node_factory(Strategy::Sharded, Options::default(), Disks::new(sync_time));
     let run = Simulation::new(seed)
@@ -93,9 +95,9 @@ fn measure_latencies(seed: Seed, sync_time: Duration, load: Load) -> Latencies {
     Latencies::from_run(&run)
 }
 
-/// A single-shard order takes two nested round trips, or four hops: from the node that received the order to the
-/// shard's leader and back, and from that leader to its followers and back. A cross-shard order does this twice, first
-/// to reserve the items and then to sell or release them.
+/// A single-shard order takes four network hops. The node that receives the order sends it to the shard's leader (1).
+/// The leader replicates it to the followers (2), they acknowledge it (3), and the leader replies (4). A cross-shard
+/// order takes these four hops twice: first to reserve the items, and then to sell or release them.
 #[test]
 fn order_latency_is_four_hops_within_a_shard_and_eight_across_shards() {
     for_seeds(2, |seed| {
@@ -107,9 +109,9 @@ fn order_latency_is_four_hops_within_a_shard_and_eight_across_shards() {
     });
 }
 
-/// Each group of four hops needs one sync at the leader and one at a follower, and each sync may have to wait for the
-/// previous one. A client request may also queue behind a message in flight to the same node, because the test harness
-/// delivers one message at a time.
+/// For every four hops, an order needs two disk syncs: one at the leader and one at a follower. Each sync may first
+/// wait for the previous sync, so the test allows one `SYNC_TIME` per hop. A client request may also wait behind
+/// another message to the same node, because the test harness delivers one message at a time.
 #[test]
 fn load_and_disk_syncs_add_little_latency() {
     for_seeds(2, |seed| {
@@ -121,8 +123,8 @@ fn load_and_disk_syncs_add_little_latency() {
     });
 }
 
-/// Counts the messages between nodes while the cluster is idle, from 4 s to 9 s after the load ends. The workload's
-/// final reads begin 10 s after the load ends.
+/// Counts the messages that nodes send while the cluster is idle, from 9 s to 14 s into the run. The load ends at 5 s,
+/// and the workload's final reads begin at 15 s.
 fn idle_message_count(shards: u32) -> usize {
     let options = Options {
         shards,

@@ -1,9 +1,10 @@
-//! Tests the data directory, which holds the Raft log and the archive of idle orders: corruption, files from earlier
-//! releases, and the lock.
+//! Tests how a node handles its data directory. The tests cover corrupt files, files from an earlier release, and the
+//! directory lock. The directory holds the Raft log and the *archive*, which stores the orders that were evicted from
+//! memory.
 //!
-//! The fixture that `DataDir::from_earlier_release` copies (the *legacy* directory) contains an archive, and a log that
-//! consists of one snapshot. Together they record a restock of 10 items of `p`, and the order `o1` for one item. That
-//! order is in the archive.
+//! `DataDir::from_earlier_release` copies a fixture, which these tests call the *legacy* directory. Its Raft log
+//! consists of one snapshot. In the fixture, product `p` was restocked with 10 items, and then order `o1` bought one
+//! item. Order `o1` is in the archive.
 
 use glomers::{AnyNode, Context, Result};
 use orders::archive::Directory;
@@ -29,6 +30,8 @@ fn read_requests() -> [Value; 2] {
     ]
 }
 
+/// `assert_no_silent_data_loss` corrupts the directory in many ways, one at a time. Each time, the node must either
+/// give the correct replies or refuse to start. The method returns the correct replies.
 #[test]
 fn corrupt_legacy_directory_loses_no_orders() {
     let replies = DataDir::from_earlier_release(single_shard_node)
@@ -44,13 +47,14 @@ fn corruption_loses_no_post_snapshot_writes() {
     dir.run_requests(&[restock]).expect("the node starts");
     let replies = dir.assert_no_silent_data_loss(&read_requests());
     assert_eq!(replies[0]["status"], "accepted");
+    // The fixture has 9 items in stock, and the restock added 5.
     assert_eq!(replies[1]["stock"], 14);
 }
 
 #[test]
 fn crash_leftovers_are_removed_only_if_the_node_starts() {
     let dir = DataDir::from_earlier_release(single_shard_node);
-    // A crash leaves a half-written archive file, and a torn write at the end of the log.
+    // Simulate a crash that leaves a half-written archive file and a torn write at the end of the log.
     let mut files_after_crash = dir.files();
     files_after_crash.insert("archive-99".to_owned(), b"half".to_vec());
     files_after_crash
@@ -58,6 +62,7 @@ fn crash_leftovers_are_removed_only_if_the_node_starts() {
         .expect("a log")
         .extend(b"RAF");
 
+    // If another archive file is damaged, the node refuses to start and must not change any file.
     let mut damaged_files = files_after_crash.clone();
     damaged_files.get_mut("archive-1").expect("an archive")[0] ^= 1;
     dir.set_files(&damaged_files);
@@ -65,6 +70,7 @@ fn crash_leftovers_are_removed_only_if_the_node_starts() {
     assert!(error.contains("archive file 1"), "{error}");
     assert_eq!(dir.files(), damaged_files);
 
+    // Without that damage, the node starts and removes the half-written file.
     dir.set_files(&files_after_crash);
     let replies = dir
         .run_requests(&read_requests())
@@ -122,16 +128,17 @@ fn overflowing_quantities_are_rejected_without_effect() {
         restock("r2", 1),
         order("o1", json!([["p", u64::MAX], ["p", 1]])),
         order("o2", json!([["p", 5]])),
-        // This restock would not overflow the stock. It is rejected because the number of items sold could then
-        // overflow.
+        // Order `o2` reduced the stock, so this restock would not overflow the stock. It is rejected anyway, because
+        // the total number of items ever stocked would overflow, and so could the number of items sold.
         restock("r3", 1),
+        // A retry of `r1` succeeds and has no effect.
         restock("r1", u64::MAX),
         json!({"type": "stock", "product": "p"}),
     ];
     let replies = DataDir::empty(single_shard_node)
         .run_requests(&requests)
         .expect("the node starts");
-    // Error code 14 is `abort`, and `None` is success.
+    // Error code 14 means `abort`. A successful reply has no code.
     let codes: Vec<_> = replies.iter().map(|reply| reply["code"].as_u64()).collect();
     assert_eq!(
         codes,

@@ -1,4 +1,4 @@
-//! Tests clusters in which nodes join or fail permanently.
+//! Tests clusters whose membership changes: new nodes join, or existing nodes fail permanently.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,23 +12,25 @@ use orders::Options;
 
 use crate::cluster::{Strategy, cluster, cluster_with_size, load};
 
-/// The cluster size. Five nodes hold the shards initially, and two spares join later.
+/// The cluster size in `run`. Five nodes hold the shards initially, and two spares join later.
 const NODES: usize = 7;
 
 /// The time at which the load ends. Killed nodes restart at this time, because the workload's final reads query every
 /// node.
 const LOAD_END: Duration = secs(24);
 
-/// The index and kill time of each of the two nodes that are killed. At least one of the eight shards has replicas on
-/// both nodes. That shard loses its quorum unless the first node's replica is replaced in time.
+/// The two kills, as (node index, time) pairs. At least one of the eight shards has replicas on both nodes. To keep its
+/// quorum, that shard must replace its replica on node 0 before node 1 is killed.
 const KILLS: [(usize, Duration); 2] = [(0, secs(3)), (1, secs(12))];
 
+/// Runs a cluster with the kills in `KILLS`. An unresponsive node is replaced after `replace_after`, or never if that
+/// is `None`.
 fn run(seed: eddy_bench::seed::Seed, replace_after: Option<Duration>) -> Run {
     let options = Options {
         spares: 2,
         replace_after,
-        // Move idle orders from memory to the on-disk archive early, so that the snapshots sent to spares must include
-        // archived orders.
+        // Move idle orders from memory to the on-disk archive early. The snapshots that the spares receive then have to
+        // include archived orders.
         idle: secs(1),
         log_bytes_min: 20_000,
         ..Options::default()
@@ -50,7 +52,8 @@ struct OperationStats {
 }
 
 impl OperationStats {
-    /// Counts the operations that were invoked at or after `from`, on nodes that are not in `killed_nodes`.
+    /// Computes the statistics for the operations invoked at or after `from`. Ignores all operations on the nodes that
+    /// `kills` lists.
     fn at_live_nodes(run: &Run, killed_nodes: &[(usize, Duration)], from: Duration) -> Self {
         let killed_nodes = killed_nodes
             .iter()
@@ -93,8 +96,8 @@ fn successively_killed_nodes_are_replaced() {
     });
 }
 
-/// This is the control for the previous test. It shows that the shards stay available only because dead nodes are
-/// replaced.
+/// This is the control for the previous test: the same kills, but no node is replaced. The run stays safe, but more
+/// than 5% of the later operations do not succeed.
 #[test]
 fn second_failure_makes_shards_unavailable_without_replacement() {
     let run = run(eddy_bench::seed::Seed(1), None);
@@ -107,7 +110,8 @@ fn second_failure_makes_shards_unavailable_without_replacement() {
     );
 }
 
-/// A partitioned node is replaced too. When it reconnects, it must not disrupt the cluster or give wrong replies.
+/// A node that a partition has cut off is replaced, just like a dead node. When the node reconnects, it must not
+/// disrupt the cluster or give wrong replies.
 #[test]
 fn replaced_node_replies_correctly_after_reconnecting() {
     for_seeds(2, |seed| {
@@ -139,7 +143,8 @@ fn replica_node_count(run: &Run, from: Duration, to: Duration) -> usize {
     senders.len()
 }
 
-/// The latency bound allows for one election, which happens when a shard's leader gives up its own replica.
+/// The cluster starts with five nodes, and three spares join at intervals of 4 s. Moving a replica away from a shard's
+/// leader causes an election, so the latency bound leaves time for one election.
 #[test]
 fn shards_move_to_new_nodes_without_failed_operations() {
     for_seeds(2, |seed| {
@@ -163,7 +168,8 @@ fn shards_move_to_new_nodes_without_failed_operations() {
     });
 }
 
-/// The list of joined nodes survives crashes of the nodes that store it.
+/// The cluster stores a list of the nodes that have joined. That list must survive the kills, so that all eight nodes
+/// hold replicas in the end.
 #[test]
 fn nodes_join_while_others_are_killed() {
     for_seeds(2, |seed| {

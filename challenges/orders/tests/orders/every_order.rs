@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule (order of events) of a short run in a small cluster.
+//! Exhaustive search: explores every *schedule* (sequence of events) of a short run in a small cluster.
 
 use eddy_bench::simulation::explore::{Order, Scope, explore};
 use eddy_bench::simulation::{Load, ms};
@@ -11,6 +11,7 @@ use crate::cluster::{Strategy, node_factory};
 /// The time that two nodes need to elect a leader for each shard.
 const ELECTION_TIME: std::time::Duration = ms(1500);
 
+/// Operations that add one item to the stock of product `p0` and of product `p1`, respectively.
 const RESTOCKS: [&str; 2] = [
     r#"restock {:restock "r0" :product "p0" :quantity 1}"#,
     r#"restock {:restock "r1" :product "p1" :quantity 1}"#,
@@ -29,9 +30,11 @@ fn run(schedule: &Order, shards: u32, load: Load) {
         .assert_safe();
 }
 
+/// Only one item is in stock, and two clients try to buy it.
 #[test]
 fn last_item_is_sold_once_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME);
+    // The long test suite (`make sim`) also allows one crash per schedule.
     let scope = scope.or_in_sim(|scope| scope.crashes(1));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::Orders)
@@ -42,11 +45,12 @@ fn last_item_is_sold_once_in_every_schedule() {
     exploration.assert_exhausted();
 }
 
-/// The products are in two shards, so the order needs a two-phase commit. The search kills a node at every point in
-/// both phases.
+/// The customer orders two products from different shards, so the order needs a two-phase commit. The search tries
+/// killing a node at each point in both phases.
 #[test]
 fn order_is_atomic_in_every_schedule() {
     let scope = Scope::new().warm_up(ELECTION_TIME).crashes(1);
+    // The long test suite (`make sim`) also allows one timeout per schedule.
     let scope = scope.or_in_sim(|scope| scope.timeouts(1));
     let exploration = explore(&scope, |schedule| {
         let cross_shard_order = r#"order {:order "o0" :lines [["p0" 1] ["p1" 1]]}"#;

@@ -1,4 +1,5 @@
-//! Tests that idle orders move from memory to the archive on disk, and are restored when they are requested.
+//! Tests the archiving of idle orders. An order is *idle* if no request has used it for a while. A node moves idle
+//! orders from memory to an archive on disk, and restores them on request.
 
 use eddy_bench::nemesis::{Fault, Kill};
 use eddy_bench::net::Latency;
@@ -10,7 +11,7 @@ use raft::Disks;
 use crate::cluster::{LATENCY, SYNC_TIME, Strategy, load, node_factory_with_files};
 use crate::on_disk::{ShardSummary, read_log};
 
-/// The disks of a test cluster. The cluster compacts its logs early, and treats an order as idle after half a second.
+/// The simulated storage of a test cluster: `disks` holds the Raft logs and snapshots, and `files` holds the archives.
 struct Storage {
     disks: Disks,
     files: MemoryFiles,
@@ -24,6 +25,8 @@ impl Storage {
         }
     }
 
+    /// Returns a cluster that uses this storage. Its nodes compact their logs early, and treat an order as idle after
+    /// half a second.
     fn simulation(&self, seed: impl Into<eddy_bench::seed::Seed>, nodes: usize) -> Simulation {
         let options = Options {
             idle: ms(500),
@@ -36,7 +39,7 @@ impl Storage {
         simulation.latency(Latency::constant(LATENCY))
     }
 
-    /// Returns the number of records (orders and restocks) in the snapshots of a node.
+    /// Returns the number of records in a node's snapshots. A *record* is a customer order or a restocking request.
     fn records_in_snapshots(&self, node: &str) -> usize {
         let shards = read_log(&self.disks, node);
         shards
@@ -53,8 +56,8 @@ fn count_orders(run: &Run) -> usize {
         .count()
 }
 
-/// A snapshot contains the records that were in memory when it was taken, so a small snapshot shows that most orders
-/// were archived. The workload's final reads then request every order from every node, which must read the archive.
+/// A snapshot contains only the records that were in memory, so a small snapshot shows that most orders were archived.
+/// At the end, the workload requests every order from every node. The nodes must read their archives to answer.
 #[test]
 fn idle_orders_are_archived_and_restored_on_request() {
     let storage = Storage::new();
@@ -73,6 +76,7 @@ fn idle_orders_are_archived_and_restored_on_request() {
         );
         assert!(records < order_count / 5, "{records} records in memory");
         assert!(
+            // The archive should hold more than 50 bytes per order.
             bytes > 50 * order_count,
             "{bytes} bytes of {order_count} orders"
         );
@@ -80,8 +84,8 @@ fn idle_orders_are_archived_and_restored_on_request() {
     assert!(storage.files.reads() > 0, "nothing was read");
 }
 
-/// Nodes are killed while they write archive files and rewrite logs. After a restart, a node needs entries that the
-/// other nodes have already compacted into snapshots and archives.
+/// Nodes are killed while they write archive files and rewrite logs. A restarted node must then catch up on log entries
+/// that the other nodes have already compacted into snapshots and archives.
 #[test]
 fn archived_orders_survive_kills() {
     for_seeds(2, |seed| {

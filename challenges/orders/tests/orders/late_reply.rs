@@ -1,5 +1,5 @@
-//! Tests primary-backup replication with a late reply: a copy of the old primary's state arrives after the node that
-//! requested it has become the primary.
+//! Tests how primary-backup replication handles a late reply. A node requests a copy of the primary's state, and the
+//! copy arrives after that node has itself become the primary.
 
 use eddy_bench::simulation::ms;
 use orders::shop::Shard;
@@ -20,8 +20,9 @@ fn reply(request: &Value, answer: Value) -> Value {
     json!({"type": "primary_ok", "in_reply_to": request["msg_id"], "answer": answer})
 }
 
-/// The test acts as n0, which is the primary while n1 restarts. There is no partition, so the Bully strategy's known
-/// split-brain problem does not arise.
+/// The node under test is n1, which has just restarted. The test plays the role of n0, the current primary. The nodes
+/// elect their primary with the Bully algorithm, which can cause split brain during a partition. This test has no
+/// partition, so no command may be lost.
 #[test]
 fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     let make_node = |cx: &_| Orders::bully(cx, &Options::default());
@@ -29,8 +30,8 @@ fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     let version = json!({"epoch": 7, "commands": 1});
     let state = json!({"state": [version, Shard::new(0)]});
 
-    // n1 asks for the state when it starts, and again when it gets a command from an epoch (a primary's tenure) that it
-    // does not know.
+    // n1 requests a copy of the state twice: once when it starts, and again when it gets a command from an unknown
+    // epoch. An epoch is like a term in Raft.
     let first_copy_request = next_matching_message(&mut n1, |body| body["primary"] == "copy");
     let command = json!({"restock": {"restock": "r0", "product": "q", "quantity": 0}});
     n1.send(
@@ -39,7 +40,8 @@ fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     );
     let second_copy_request = next_matching_message(&mut n1, |body| body["primary"] == "copy");
 
-    // The first reply lets n1 take over, since it has the highest ID.
+    // Once n1 has the state, it takes over as primary, because the Bully algorithm elects the node with the highest ID.
+    // It then acknowledges a restock of 5 units.
     n1.send("n0", reply(&first_copy_request, state.clone()));
     n1.run_for(ms(5));
     n1.send(
@@ -50,6 +52,7 @@ fn late_state_from_old_primary_does_not_undo_acknowledged_commands() {
     n1.send("n0", reply(&replication_request, json!("executed")));
     next_matching_message(&mut n1, |body| body["type"] == "restock_ok");
 
+    // The late reply carries the state from before the restock. It must not overwrite n1's newer state.
     n1.send("n0", reply(&second_copy_request, state));
     n1.send("c1", json!({"type": "stock", "msg_id": 2, "product": "p"}));
     assert_eq!(

@@ -1,4 +1,4 @@
-//! Tests the shop in simulation.
+//! Simulation tests for the `orders` challenge, a shop with orders, stock and payments.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

@@ -1,4 +1,4 @@
-//! Reads a node's log from a simulated disk, for tests that inspect it.
+//! Reads a node's write-ahead log from a simulated disk, so that tests can inspect the log.
 
 use std::collections::BTreeMap;
 
@@ -7,24 +7,26 @@ use orders::shop::{Command, Shard, ShardId};
 use raft::{Disks, Record, Wal};
 use serde::Deserialize;
 
-/// A summary of one shard's snapshot and entries in the log.
+/// A summary of what the log holds for one shard: a snapshot and Raft entries.
 #[derive(Debug, Default)]
 pub struct ShardSummary {
     /// Index of the last entry that the snapshot covers.
     pub snapshot_index: u64,
     /// Number of entries after the snapshot.
     pub entries_after_snapshot: u64,
-    /// Number of entries that remain in the log although the snapshot covers them.
+    /// Number of entries that the snapshot covers but that are still in the log.
     pub entries_before_snapshot: u64,
-    /// Number of orders and restocks in the snapshot.
+    /// Number of shop records (customer orders and restocking requests) in the snapshot.
     pub records: usize,
 }
 
-/// A record of the log, as a node writes it.
+/// A log record in the format that nodes write.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum NodeRecord {
+    /// The numbers of the archive files, which hold old orders.
     Archive(#[allow(dead_code, reason = "the tests read only the `Group` variant")] Vec<u64>),
+    /// A change to the persistent state of a shard's Raft group.
     Group(ShardId, Record<Command>),
 }
 

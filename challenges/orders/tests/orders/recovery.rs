@@ -1,4 +1,5 @@
-//! Tests recovery from outages and from disk loss. `DESIGN.md` states the bounds on recovery time.
+//! Tests recovery from disk loss and from outages, such as crashes and partitions. `DESIGN.md` states the bounds on
+//! recovery time.
 
 use eddy_bench::simulation::{Load, secs};
 use eddy_bench::workload;
@@ -14,7 +15,8 @@ use crate::support::disk_loss::{
 };
 
 fn node(cx: &Context, disk: MemoryDisk) -> Result<Orders> {
-    // Give the node an empty archive of old orders on every start, because a disk loss also destroys the archive.
+    // The node archives old orders in files. A disk loss also destroys those files, so give the node empty files on
+    // every start.
     let storage = || Ok((disk, MemoryFiles::default().of(cx.id())));
     Strategy::Sharded.node(cx, storage, &Options::default())
 }
@@ -26,7 +28,9 @@ fn load() -> Load {
 #[test]
 fn cluster_recovers_from_every_outage_within_the_bounds() {
     let bounds = Bounds {
+        // The maximum time from the end of an outage until every node serves requests again.
         recovery: secs(3),
+        // The maximum time until a majority serves requests while the other nodes are down or unreachable.
         failover: secs(5),
     };
     let cluster = |seed| cluster_with_size(3, seed, Strategy::Sharded, Options::default());
@@ -38,7 +42,8 @@ fn cluster_survives_successive_disk_losses() {
     assert_survives_rolling_disk_loss(node, load);
 }
 
-/// Two of three nodes make progress alone. Then one of the two loses its disk, and can reach only the third node.
+/// Nodes n0 and n1 form a quorum and make progress while n2 is cut off. Then n1 loses its disk, and the partition
+/// changes so that n1 can reach only n2.
 #[test]
 fn disk_loss_in_the_only_quorum_is_safe() {
     assert_survives_disk_loss_during_partition(node, load);

@@ -1,4 +1,4 @@
-//! Tests how much of its log a node replays when it restarts.
+//! Tests how many log entries a node must replay when it restarts.
 
 use eddy_bench::simulation::Simulation;
 use orders::Options;
@@ -7,8 +7,8 @@ use raft::Disks;
 use crate::cluster::{SYNC_TIME, Strategy, load, node_factory};
 use crate::on_disk::{ShardSummary, read_log};
 
-/// The log begins with the snapshots of all shards, so a restarted node applies only entries that came
-/// after them.
+/// A node's log file begins with a snapshot of each shard, and omits the entries that those snapshots cover. A
+/// restarted node therefore replays only newer entries.
 #[test]
 fn restart_replays_only_post_snapshot_entries() {
     let disks = Disks::new(SYNC_TIME);
@@ -32,15 +32,15 @@ fn restart_replays_only_post_snapshot_entries() {
         );
         assert_eq!(
             entries_before, 0,
-            "{node} replays what its snapshots include"
+            "{node} would replay entries that its snapshots already cover"
         );
         assert!(
             snapshot_entries > 100,
-            "{node} has snapshots of {snapshot_entries} entries only"
+            "the snapshots of {node} cover only {snapshot_entries} entries"
         );
         assert!(
             entries_after < snapshot_entries,
-            "{node} replays {entries_after} of {snapshot_entries} entries"
+            "{node} would replay {entries_after} entries, and its snapshots cover only {snapshot_entries}"
         );
     }
 }

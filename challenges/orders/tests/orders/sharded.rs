@@ -1,4 +1,5 @@
-//! Tests the sharded strategy under one kind of fault at a time. Nothing may be oversold, lost or decided twice.
+//! Tests the sharded strategy under each kind of fault. No product may be oversold, and no order may be lost or get two
+//! decisions.
 
 use eddy_bench::edn::Value;
 use eddy_bench::history::Kind;
@@ -61,8 +62,8 @@ fn lost_and_duplicated_messages_preserve_stock_and_orders() {
     });
 }
 
-/// Under this light load, most of the 32 shards are asleep (their heartbeats and timers are paused) most of the time,
-/// even while their leader is dead.
+/// An idle shard *sleeps*: it pauses its heartbeats and timers. Under this light load, most of the 32 shards sleep most
+/// of the time, so a shard may be asleep while its leader is dead.
 #[test]
 fn sleeping_shards_survive_kills() {
     for_seeds(2, |seed| {

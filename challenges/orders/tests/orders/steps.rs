@@ -1,4 +1,5 @@
-//! Tests what each step of the lesson achieves, and how it fails. The last step has its own test modules.
+//! Tests what each step of the lesson achieves, and how it fails. Each step is one `Strategy`. The last step,
+//! `Sharded`, has further tests in other modules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,8 @@ fn anomalies(run: &Run) -> BTreeSet<String> {
         .collect()
 }
 
-/// Returns the kinds of anomalies that a fault causes over a few seeds. Prints the checker's explanations.
+/// Injects a fault into runs with three different seeds, and returns the kinds of anomalies found. Also prints the
+/// checker's explanations.
 fn anomalies_with_fault(strategy: Strategy, fault: fn() -> Schedule) -> BTreeSet<String> {
     let mut all_anomalies = BTreeSet::new();
     for seed in 0..3 {
@@ -133,8 +135,8 @@ fn single_log_leader_handles_nearly_all_messages() {
     assert!(shares[0] > 0.95 && shares[1] < 0.6, "{shares:?}");
 }
 
-/// A `leak` is stock that no accepted order accounts for. No fault is needed: as soon as one shard runs out of stock,
-/// other shards sell their parts of orders that are then rejected.
+/// The `leak` anomaly means that stock disappeared without an accepted order. It occurs even without faults: if one
+/// shard is out of stock, the order is rejected, but the other shards still sell their parts of that order.
 #[test]
 fn parts_strategy_sells_partial_orders() {
     let run = cluster(1, Strategy::Parts, Options::default()).run(load());
@@ -142,8 +144,8 @@ fn parts_strategy_sells_partial_orders() {
     eprintln!("{}", run.results().explanation().unwrap_or_default());
 }
 
-/// Two orders each want the only tea and the only cup. With some seeds, one order reserves the tea while the other
-/// reserves the cup, so neither gets both.
+/// The stock is one tea and one cup, and two orders each ask for both items. With some seeds, one order reserves the
+/// tea while the other reserves the cup, so both orders are rejected.
 #[test]
 fn competing_orders_can_both_be_rejected() {
     let order_lines = r#""lines": [["tea", 1], ["cup", 1]]"#;

@@ -1,4 +1,5 @@
-//! Swarm tests of the sharded strategy: many short runs, each with a cluster and faults that are generated from a seed.
+//! Swarm tests of the sharded strategy. A swarm test performs many short runs, and generates each run's cluster and
+//! faults from a seed.
 
 use eddy_bench::check::{Analysis, Verdict};
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
@@ -9,6 +10,7 @@ use rand::RngExt;
 
 use crate::cluster::{Strategy, node_factory};
 
+/// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::Orders)
         .nodes(2..=7)
@@ -16,9 +18,9 @@ pub fn swarm() -> Swarm {
         .time_limit(secs(15), secs(4))
 }
 
-/// Runs a strategy with random options. Logs are short, so that snapshots are frequent. Idle orders move to disk
-/// quickly, and a crash loses unsynced writes. Up to two nodes join during the run. In half of the runs, unresponsive
-/// nodes are replaced, even if they are merely slow.
+/// Runs a strategy with random options. The size limit of the Raft log is low, so snapshots are frequent. Idle orders
+/// are soon evicted from memory. A crash discards any writes that were not synced to disk. Up to two spare nodes join
+/// during the run. In half of the runs, the cluster replaces unresponsive nodes, even if they are merely slow.
 pub fn run(config: &Configuration, strategy: Strategy) -> Run {
     let mut rng = config.rng();
     let sync_time = ms(rng.random_range(0..10));
@@ -52,7 +54,8 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
 fn random_faults_preserve_stock_and_orders() {
     swarm().for_each(10, |config| {
         let run = run(config, Strategy::Sharded);
-        // A two-node cluster with two kills per second may never complete a sale, which leaves nothing to check.
+        // If nodes are killed twice per second, a two-node cluster may never complete a sale. Such a run has nothing to
+        // check.
         let is_checkable = config.nodes > 2 || run.failure().is_some() || !has_sold_nothing(&run);
         if is_checkable {
             run.assert_safe();
@@ -60,7 +63,7 @@ fn random_faults_preserve_stock_and_orders() {
     });
 }
 
-/// Returns whether the run completed no sale. The checker reports that as an unknown verdict.
+/// Returns whether the run completed no sale. The checker's verdict for such a run is `Unknown`.
 pub fn has_sold_nothing(run: &Run) -> bool {
     let analysis: Option<&OrdersAnalysis> = run.results().workload_as();
     analysis.is_some_and(|analysis| analysis.verdict() == Verdict::Unknown)

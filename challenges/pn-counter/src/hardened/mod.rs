@@ -1,9 +1,10 @@
-//! Step 5, the solution: a delta-state CRDT, which sends only the totals that the receiver lacks.
+//! Step 5 of the lesson, the final solution: a delta-state CRDT. A node sends a peer only the state that the peer
+//! lacks.
 //!
-//! Each *origin*, which is one run of a node between restarts, has its own total: the sum of its clients' additions.
-//! The counter is the sum of all totals. A total has a single writer, so its latest version supersedes all others, and
-//! lost, duplicated or reordered messages do no harm. The [`dissemination`] crate relays the totals through a hub node
-//! in periodic gossip rounds.
+//! An *origin* is one incarnation of a node, so a node becomes a new origin whenever it restarts. Each origin has its
+//! own *total*, which is the sum of its clients' additions. The counter is the sum of all totals. A total has a single
+//! writer, so its latest version supersedes its earlier versions. Lost, duplicated or reordered messages therefore do
+//! no harm. The [`dissemination`] crate relays the totals through a hub node in periodic gossip rounds.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +13,12 @@ use glomers::prelude::*;
 
 use crate::steps::node::{Step, StepNode, try_into_i64};
 
-/// The sum of the adds that one origin has accepted.
+/// The sum of the additions that one origin has accepted.
 ///
-/// The classic PN-Counter keeps one sum of additions and one of subtractions, and merges each by taking the maximum.
-/// This counter instead keeps one total per origin, and relies on the sequence numbers of the `dissemination` crate to
-/// identify the latest version. A total has 128 bits, so that 64-bit adds cannot overflow it.
+/// The classic PN-Counter keeps separate sums for increments and decrements. Both sums only grow, so a larger value is
+/// always a newer value. This counter instead keeps one total per origin, and uses the sequence numbers of the
+/// `dissemination` crate to identify the newest version. A total has 128 bits, so that 64-bit additions cannot overflow
+/// it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Total(i128);
@@ -30,16 +32,17 @@ impl Item for Total {
     }
 }
 
-/// The interval between gossip rounds. At 100 ms per hop, an addition reaches all nodes within 0.7 s. Even if a
-/// partition forces totals to be relayed along a chain of nodes, the median latency is under a second. The DESIGN.md of
-/// `g-set` derives the value.
+/// The interval between gossip rounds. With a network latency of 100 ms, an addition reaches all nodes within 0.7 s.
+/// Even if a partition forces totals to travel along a chain of nodes, the median time is under a second.
+/// `challenges/g-set/DESIGN.md` explains how this interval was chosen.
 pub const ROUND: Duration = Duration::from_millis(400);
 
 /// A node that holds a replica of the counter.
 pub type PnCounter = StepNode<Rounds>;
 
 impl PnCounter {
-    /// Creates a node whose counter starts at 0. `windows` sets the interval between gossip rounds.
+    /// Creates a node whose counter starts at 0. `windows` holds the timing settings, such as the interval between
+    /// gossip rounds.
     pub fn new(cx: &Context, windows: Windows) -> Self {
         StepNode(Rounds {
             own_total: Cell::new(0),
@@ -52,7 +55,7 @@ impl PnCounter {
 /// Publishes this origin's total in periodic gossip rounds, and stores the totals of all other origins.
 pub struct Rounds {
     own_total: Cell<i128>,
-    /// The latest totals of all other origins, including earlier runs of this node.
+    /// The latest totals of all other origins, including earlier incarnations of this node.
     other_totals: RefCell<BTreeMap<Origin, Total>>,
     dissemination: Dissemination<Total>,
 }
@@ -76,7 +79,7 @@ impl Step for Rounds {
         try_into_i64(self.wide_value()).expect("the counter fits in 64 bits")
     }
 
-    /// Returns the counter as a 128-bit integer, which holds sums that are too large for `value`.
+    /// Returns the counter as a 128-bit integer. Unlike `value`, this works even if the counter exceeds 64 bits.
     fn wide_value(&self) -> i128 {
         let other_totals = self.other_totals.borrow();
         self.own_total.get()
@@ -86,7 +89,8 @@ impl Step for Rounds {
                 .sum::<i128>()
     }
 
-    /// Returns the counter's value and, for each node, the sum of its origins' latest known totals.
+    /// Returns the counter's value and one total per node, for display. If a node has restarted, the totals of its
+    /// incarnations are added up.
     fn state(&self, cx: &Context) -> Value {
         let mut totals = BTreeMap::from([(cx.id(), self.own_total.get())]);
         for (origin, Total(total)) in &*self.other_totals.borrow() {

@@ -1,4 +1,4 @@
-//! Step 1: send every change to all other nodes, once.
+//! Step 1 of the lesson: when a client changes the counter, send the change to all other nodes, without retries.
 //!
 //! **Wrong**: if a message is lost, its receiver never gets the change.
 

@@ -1,4 +1,5 @@
-//! The steps of the lesson, one file each. Each step defines how a [`StepNode`](node::StepNode) replicates the counter.
+//! The steps of the PN-Counter lesson. Each step has its own file, and defines how a [`StepNode`](node::StepNode)
+//! replicates the counter.
 
 pub mod changes;
 pub mod node;

@@ -1,4 +1,4 @@
-//! The node that all steps share. It replies to clients immediately.
+//! The node implementation that all steps of the lesson share. It replies to clients without waiting for other nodes.
 
 use glomers::prelude::*;
 use serde::de::DeserializeOwned;
@@ -31,16 +31,16 @@ pub trait Step: 'static {
         self.value().into()
     }
 
-    /// Returns the node's state for display in Eddy's player and the browser book.
+    /// Returns the node's state, which the test harness and the interactive book show in their visualizations.
     fn state(&self, _cx: &Context) -> Value {
         json!({ "value": self.value() })
     }
 
-    /// Runs concurrently with the handlers.
+    /// Does background work, such as periodic gossip, concurrently with the message handlers.
     async fn background(&self, _cx: &Context) {}
 }
 
-/// Returns the sum of these numbers.
+/// Returns the sum of `numbers`.
 ///
 /// # Panics
 ///
@@ -50,12 +50,12 @@ pub(crate) fn sum_or_panic(numbers: impl IntoIterator<Item = i64>) -> i64 {
     try_into_i64(sum).unwrap_or_else(|error| panic!("{}", error.text))
 }
 
-/// Returns a sum as the protocol's 64-bit integer, or an error if it is out of range.
+/// Converts `sum` to the 64-bit integer type that the protocol uses. Returns an error if `sum` is out of range.
 pub(crate) fn try_into_i64(sum: i128) -> Result<i64> {
     i64::try_from(sum).map_err(|_| Error::abort(format!("the sum {sum} does not fit in 64 bits")))
 }
 
-/// The requests of clients and nodes.
+/// A request from a client or from another node.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request<M> {
@@ -70,7 +70,7 @@ pub enum Request<M> {
     Gossip(M),
 }
 
-/// The replies to clients and nodes.
+/// A reply to a client or to another node.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {

@@ -1,6 +1,7 @@
-//! Step 2: retry every change until it is acknowledged.
+//! Step 2 of the lesson: send each change of the counter to all other nodes, and retry until they acknowledge it.
 //!
-//! **Wrong**: addition is not idempotent, so a change is applied twice if it arrives but its acknowledgement is lost.
+//! **Wrong**: if a change arrives but its acknowledgement is lost, the receiver applies the change twice. Addition is
+//! not idempotent, so the counter ends up with the wrong value.
 
 use glomers::prelude::*;
 

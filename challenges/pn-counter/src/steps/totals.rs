@@ -1,5 +1,5 @@
-//! Step 3: each node periodically sends the sum of its own clients' changes. A lost or duplicated message is harmless,
-//! because each total replaces the previous one.
+//! Step 3 of the lesson: each node periodically sends its *total*, the sum of its own clients' changes to the counter.
+//! A lost or duplicated message is harmless, because each total replaces the sender's previous total.
 //!
 //! **Wrong** if a node restarts: its total starts again from zero, and overwrites the total that its peers had stored.
 

@@ -1,5 +1,5 @@
-//! Runs the solution and the steps of the lesson against the adversary,
-//! a nemesis that watches the traffic and attacks the node in charge.
+//! Tests the final solution and the lesson's earlier solutions (its *steps*) against the adversary. The adversary is a
+//! nemesis that watches the traffic and attacks whichever node appears to be the leader.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, secs};
 use glomers::Context;
@@ -26,6 +26,7 @@ fn assert_step_survives(step: Strategy) {
     });
 }
 
+/// The final solution's strategy is called `rounds`, because it gossips in rounds.
 #[test]
 fn rounds_strategy_survives_adversary() {
     assert_survives(swarm(), Traffic::BetweenNodes, crate::swarm::run);

@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every schedule (possible order) of a few events in a small cluster.
+//! Searches exhaustively through the *schedules* of a small cluster. A schedule is one possible order of the events.
 
 use dissemination::Windows;
 use eddy_bench::simulation::Load;
@@ -7,13 +7,15 @@ use eddy_bench::workload;
 use glomers::Context;
 use pn_counter::{PnCounter, ROUND};
 
-/// At the end of each schedule, the cluster is left to converge. Every node must then return the sum.
+/// After each schedule, the nodes get time to converge. A read on any node must then return the sum of both additions.
 #[test]
 fn sum_is_correct_under_every_schedule() {
+    // The scope limits the search. This one allows at most one timeout per schedule.
     let scope = Scope::new().timeouts(1);
-    // Long test runs, such as `make sim`, explore a larger scope.
+    // Long test runs, such as `make sim`, allow two timeouts.
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {
+        // The nodes gossip at the fixed interval `ROUND`.
         let make_node = |cx: &Context| PnCounter::new(cx, Windows::every(ROUND));
         let load = Load::of(workload::PnCounter)
             .client(0, ["add 1"])

@@ -49,6 +49,7 @@ fn fault_free_run_meets_latency_and_message_targets() {
         run.assert_valid();
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() < 0.25, "{}", run.messages_per_op());
+        // Every read includes all adds that were acknowledged at least 800 ms earlier.
         assert_reads_are_recent(&run, Duration::ZERO..secs(20), ms(800));
     });
 }
@@ -60,7 +61,7 @@ fn partitioned_run_is_valid_and_meets_message_target() {
             .nemesis(Partition::any().every(secs(10)))
             .run(load());
         run.assert_valid();
-        assert!(run.net().dropped > 0, "the partition never cut anything");
+        assert!(run.net().dropped > 0, "no message was dropped");
         assert_eq!(run.ok_fraction(), 1.0);
         assert!(run.messages_per_op() < 0.7, "{}", run.messages_per_op());
     });
@@ -74,7 +75,9 @@ fn nodes_catch_up_within_two_seconds_after_a_partition_heals() {
             .nemesis(Partition::halves().between(from, to))
             .run(load());
         run.assert_valid();
-        assert!(run.net().dropped > 0, "the partition never cut anything");
+        assert!(run.net().dropped > 0, "no message was dropped");
+        // Check only the reads that begin at least 2 s after the partition heals. Each must include all adds that were
+        // acknowledged at least 2 s earlier.
         assert_reads_are_recent(&run, to + secs(2)..secs(20), secs(2));
     });
 }
@@ -106,8 +109,9 @@ fn paused_node_catches_up() {
     });
 }
 
-/// A node replicates its adds once per `ROUND`, so a kill may lose the adds since the last round. Every earlier add is
-/// counted exactly once, even if the node accepts more adds after its restart.
+/// A node replicates its adds in rounds, at intervals of `ROUND`. A kill may therefore lose the adds that the node
+/// accepted after its latest round. Every earlier add is counted exactly once, even if the node accepts more adds after
+/// its restart.
 #[test]
 fn kill_loses_only_adds_from_the_last_round() {
     for_each_seed(|seed| {

@@ -7,6 +7,7 @@ use eddy_bench::time_limit;
 #[test]
 fn option_aliases_are_accepted() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_pn-counter"));
+    // `--policy` is an alias of `--strategy`, and `--round-ms` is an alias of `--round`.
     command.args(["--policy", "rounds", "--round-ms", "50"]);
     // The node exits immediately because stdin is empty.
     let output = time_limit::output(&mut command).expect("the binary starts");

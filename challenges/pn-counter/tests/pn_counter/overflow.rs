@@ -1,4 +1,4 @@
-//! Tests sums that do not fit in 64 bits.
+//! Tests how the counter handles sums that do not fit in 64 bits.
 
 use dissemination::Windows;
 use eddy_bench::simulation::ms;
@@ -27,7 +27,7 @@ fn read(node: &mut ControlledNode) -> Value {
     call(node, json!({"type": "read"}))
 }
 
-/// Runs two nodes for two seconds, and delivers their messages to each other.
+/// Runs two nodes for two seconds, and delivers each node's messages to the other node.
 fn exchange_messages(a: &mut ControlledNode, b: &mut ControlledNode) {
     for _ in 0..20 {
         a.run_for(ms(100));
@@ -52,12 +52,14 @@ fn overflow_fails_reads_but_keeps_all_adds() {
     }
     exchange_messages(&mut n0, &mut n1);
     let error_reply = read(&mut n1);
+    // Code 14 is Maelstrom's `abort` error.
     assert_eq!(error_reply["code"], 14);
     assert_eq!(
         error_reply["text"],
         "the sum 27670116110564327421 does not fit in 64 bits"
     );
 
+    // `i64::MAX + i64::MIN` is -1, so these three adds bring the sum to -3.
     for _ in 0..3 {
         add(&mut n1, i64::MIN);
     }
@@ -66,6 +68,7 @@ fn overflow_fails_reads_but_keeps_all_adds() {
     assert_eq!(read(&mut n1)["value"], -3);
 }
 
+/// `Changes` is a simpler node that sends each delta to its peers, and stores only the sum.
 #[test]
 fn changes_strategy_rejects_overflowing_add() {
     let make_node = |_: &_| StepNode(Changes::default());

@@ -10,8 +10,8 @@ use crate::outages::{Bounds, assert_recovers};
 
 #[test]
 fn cluster_recovers_from_outages_within_time_bounds() {
-    // `recovery` bounds the time from the end of a fault until full service. `failover` bounds the time until a
-    // majority serves requests while a minority is down or cut off.
+    // After a fault ends, every node must be available and up to date within `recovery`. When a minority of the nodes
+    // crashes or is cut off, the majority must serve requests again within `failover`.
     let bounds = Bounds {
         recovery: secs(4),
         failover: ms(100),

@@ -1,4 +1,6 @@
-//! Tests that each step of the lesson succeeds and fails as the lesson describes.
+//! Tests which faults each step of the lesson survives, and how many messages the step sends.
+//!
+//! Each step is a `Strategy`. In order, the steps are `Changes`, `Retry`, `Totals`, `Simple` and `Rounds`.
 
 use std::collections::BTreeSet;
 
@@ -21,11 +23,12 @@ fn cluster(seed: Seed, node_count: usize, strategy: Strategy) -> Simulation {
         .latency(Latency::constant(ms(100)))
 }
 
-/// Runs `commands` on two nodes, and returns the distinct values of their final reads. A single value means that the
-/// nodes agree.
+/// Runs `script` (timed requests and faults) on two nodes. Returns the set of values that the nodes read at the end. A
+/// single value means that the nodes agree.
 fn final_values(commands: &str, strategy: Strategy) -> BTreeSet<i64> {
     let node_names = ["n0", "n1"].map(str::to_owned);
     let schedule = Schedule::parse(commands, &node_names).expect("the schedule is valid");
+    // The rate is 0 so that the workload generates no requests besides the final reads.
     let load = Load::of(workload::PnCounter).rate(0.0).time_limit(secs(8));
     let run = cluster(Seed(1), 2, strategy).commands(schedule).run(load);
     let analysis = run.results().workload_as::<CounterAnalysis>();
@@ -45,8 +48,10 @@ fn single_lost_message_breaks_only_first_two_steps() {
     let lost_message_script = format!("{}\n{add}", drop_first_message("n0", "n1"));
     let lost_ack_script = format!("{}\n{add}", drop_first_message("n1", "n0"));
     let values = |commands, strategy| Vec::from_iter(final_values(commands, strategy));
+    // The correct value is 3. `Changes` never resends a lost delta, so n1 stays at 0.
     assert_eq!(values(&lost_message_script, Strategy::Changes), [0, 3]);
     assert_eq!(values(&lost_message_script, Strategy::Retry), [3]);
+    // After a lost acknowledgement, `Retry` resends the delta, and n1 adds it twice.
     assert_eq!(values(&lost_ack_script, Strategy::Retry), [3, 6]);
     for step in [Strategy::Totals, Strategy::Simple, Strategy::Rounds] {
         assert_eq!(values(&lost_message_script, step), [3], "{step:?}");
@@ -63,6 +68,7 @@ fn restart_breaks_totals_strategy_but_not_later_steps() {
         {"at": 5, "do": "request", "node": "n0", "body": {"type": "add", "delta": 4}}
     "#;
     let values = |strategy| Vec::from_iter(final_values(commands, strategy));
+    // The correct value is 3 + 4. With `Totals`, the restarted node forgets the 3.
     assert_eq!(values(Strategy::Totals), [4]);
     assert_eq!(values(Strategy::Simple), [7]);
     assert_eq!(values(Strategy::Rounds), [7]);

@@ -1,5 +1,5 @@
-//! Checks the sums that reads return. The workload's checker looks only at final reads, and does not account for
-//! killed nodes.
+//! Checks the counter values that reads return. These checks go beyond the standard pn-counter checker, which looks
+//! only at the final reads and does not allow for killed nodes.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -16,7 +16,7 @@ fn int_value(op: &Operation) -> i128 {
     op.value.as_int().expect("an integer").into()
 }
 
-/// Returns the invocation and completion of each completed operation with function `f`.
+/// Returns an `(invocation, completion)` pair for each completed operation whose function is `f`, such as `add`.
 fn completed_ops<'a>(
     run: &'a Run,
     f: &'a str,
@@ -32,8 +32,8 @@ fn successful_ops<'a>(
     completed_ops(run, f).filter(|(_, completion)| completion.kind == Kind::Ok)
 }
 
-/// Asserts that every read invoked within `window` includes all adds acknowledged at least `lag` earlier, and no add
-/// invoked after its reply.
+/// Checks each read that was invoked within `window`. The read must include every add that was acknowledged at least
+/// `lag` before the read began. It must not include any add that was invoked after the read completed.
 pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration) {
     let reads = successful_ops(run, "read").filter(|(read, _)| window.contains(&read.time));
     let mut checked_count = 0;
@@ -42,6 +42,7 @@ pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration
         for (add, ack) in successful_ops(run, "add").filter(|(add, _)| add.index < completion.index)
         {
             let delta = int_value(add);
+            // An add that is not required may or may not be included in the read, so it only widens the bounds.
             let is_required = ack.time + lag <= read.time;
             lower_bound += if is_required { delta } else { delta.min(0) };
             upper_bound += if is_required { delta } else { delta.max(0) };
@@ -56,15 +57,17 @@ pub fn assert_reads_are_recent(run: &Run, window: Range<Duration>, lag: Duration
     assert!(checked_count > 100, "{checked_count} reads are too few");
 }
 
-/// Asserts that all final reads agree in a run with a single kill. The value must include every acknowledged add,
-/// except that the killed node may lose adds from the last `loss_window` before the kill.
+/// Asserts that all final reads return the same value, and that this value includes every acknowledged add, with one
+/// exception. The killed node may lose the adds that it acknowledged within `loss_window` before the kill. The run must
+/// contain exactly one kill.
 pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
     let (killed_node, kill_time) = find_kill(run);
     let is_on_killed_node = |op: &Operation| match op.process {
         Process::Client(process) => process as usize % NODES == killed_node,
         _ => false,
     };
-    // The adds *at risk* are those that the kill may lose. The initial 0 covers the case in which all of them are lost.
+    // The adds *at risk* are those that the killed node may have lost. The list starts with a dummy add of 0. The dummy
+    // makes the second loop below also accept the sum in which all adds at risk are lost.
     let (mut base_sum, mut adds_at_risk) = (0, vec![0]);
     for (add, ack) in successful_ops(run, "add") {
         if is_on_killed_node(add) && ack.time <= kill_time && ack.time + loss_window > kill_time {
@@ -73,12 +76,13 @@ pub fn assert_kill_loses_only_recent_adds(run: &Run, loss_window: Duration) {
             base_sum += int_value(add);
         }
     }
-    // The adds that survive are a prefix of the adds at risk. An add without a reply may or may not have taken effect.
+    // The node can lose only its latest adds, so the survivors are a prefix of `adds_at_risk`. Accept every prefix.
     let mut acceptable_sums: BTreeSet<i128> = BTreeSet::new();
     for delta in adds_at_risk {
         base_sum += delta;
         acceptable_sums.insert(base_sum);
     }
+    // An add without a reply may or may not have taken effect, so accept every sum both with and without it.
     let indeterminate_adds =
         completed_ops(run, "add").filter(|(_, completion)| completion.kind == Kind::Info);
     for (add, _) in indeterminate_adds {

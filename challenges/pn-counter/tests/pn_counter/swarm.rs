@@ -1,4 +1,4 @@
-//! Swarm tests, with clusters, networks and faults generated from a seed.
+//! Swarm tests, which run many random configurations. Each run's seed determines its cluster, network and faults.
 
 use dissemination::Windows;
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, ms, secs};
@@ -6,17 +6,18 @@ use eddy_bench::workload;
 use glomers::prelude::*;
 use pn_counter::PnCounter;
 
-/// Returns a swarm (a generator of random test configurations) with all faults except crashes. A crash would lose the
-/// adds that the node has not replicated yet.
+/// Returns a *swarm*, a generator of random test configurations. It injects every kind of fault except kills, because a
+/// killed node would lose the `add` operations that it has not replicated yet.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::PnCounter)
         .nodes(1..=9)
         .latency_up_to(ms(300))
+        // Clients send requests for 20 s, and the last 5 s are free of faults.
         .time_limit(secs(20), secs(5))
         .without(&[FaultKind::Kill])
 }
 
-/// Runs the hardened solution in the given configuration, with a random interval between gossip rounds.
+/// Runs `PnCounter` nodes in the given configuration, with a random interval between gossip rounds.
 pub fn run(config: &Configuration) -> Run {
     let windows = Windows::every(ms(config.rng().random_range(1..1000)));
     config

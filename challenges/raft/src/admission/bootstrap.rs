@@ -1,11 +1,11 @@
-//! Bootstraps a cluster. Servers with empty disks discover each other during the first pre-vote.
+//! Bootstraps a cluster. *Empty* servers (servers whose disks are empty) discover each other during the first pre-vote.
 //!
-//! The candidate buffers the pre-vote replies until all servers have reported an empty disk. The candidate then records
-//! those servers and their disk IDs as the founders, and the election continues.
+//! The candidate holds back the replies to its pre-vote until all servers have reported an empty disk. It then records
+//! those servers and their disk IDs as the cluster's *founders*, and continues the election.
 //!
-//! A quorum of empty servers may bootstrap without the others only if its members started at about the same time. A
-//! server that has been cut off since the first start is empty too, and could otherwise found a second cluster with a
-//! server that has just lost its disk.
+//! If some servers are unreachable, a quorum of empty servers may bootstrap without them. However, the members of that
+//! quorum must have started at about the same time. This rule prevents a second bootstrap: a server that was cut off
+//! during the first bootstrap is still empty, and could form a new cluster with a founder that has just lost its disk.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,24 +17,26 @@ use super::state::{DiskId, Founders};
 /// The length of the start window, in multiples of `Bootstrap::interval` (about one round trip). Servers count as
 /// having started together if their start times differ by less than this window.
 ///
-/// A quorum also waits for one window before it bootstraps without the remaining servers. A founder that later loses
-/// its disk therefore restarts after the window, and cannot appear to have started together with a server that missed
-/// the bootstrap. A longer window would delay a bootstrap with missing servers. With a shorter window, fewer quorums
-/// would count as having started together.
+/// Before a quorum bootstraps without the remaining servers, it also waits for the length of the window. Suppose that a
+/// server has been cut off since its start, and that a founder later loses its disk. Because of the wait, the founder
+/// restarts too late to count as having started together with the cut-off server.
+///
+/// A longer window would delay the bootstrap when servers are missing. With a shorter window, fewer quorums would count
+/// as having started together.
 const START_WINDOW_INTERVALS: u32 = 3;
 
-/// A report of an empty disk expires after this many intervals. Empty servers retry their pre-vote well within this
-/// time. Without a limit, a server that was partitioned during the bootstrap could count servers as empty long after
-/// they have stored data.
+/// The lifetime of a report that a disk is empty, in multiples of `Bootstrap::interval`. An empty server retries its
+/// pre-vote well within this time, which renews the reports. If reports never expired, a server that was cut off during
+/// the bootstrap could count other servers as empty long after they had stored data.
 const EMPTY_REPORT_TTL_INTERVALS: u32 = 25;
 
 /// An empty server's view of the other empty servers. `P` is the type of a pre-vote reply.
 pub(super) struct Bootstrap<P> {
     /// The number of servers in the cluster.
     cluster_size: usize,
-    /// The unit of the timeouts above. It is about one round trip.
+    /// The time unit for `START_WINDOW_INTERVALS` and `EMPTY_REPORT_TTL_INTERVALS`. It is about one round trip.
     interval: Duration,
-    /// The disk ID of each other server that has announced an empty disk.
+    /// The disk ID of each other server that has announced an empty disk. These servers are the potential founders.
     disks: Founders,
     empty_reports: BTreeMap<NodeId, EmptyReport>,
     /// The time at which this server first saw a quorum of empty servers that started together.
@@ -46,6 +48,7 @@ pub(super) struct Bootstrap<P> {
 /// The latest evidence that another server's disk is empty.
 struct EmptyReport {
     received_at: Duration,
+    /// Whether the other server and the local server started at about the same time.
     started_together: bool,
 }
 
@@ -61,16 +64,16 @@ impl<P> Bootstrap<P> {
         }
     }
 
-    /// Records the disk ID of an empty server. If the ID has changed, discards the server's empty report, because that
-    /// report was about the previous disk.
+    /// Records the disk ID of an empty server. If the ID has changed, also discards the server's `EmptyReport`, which
+    /// was about the previous disk.
     pub(super) fn record_disk(&mut self, server: &NodeId, disk: DiskId) {
         if self.disks.insert(server.clone(), disk) != Some(disk) {
             self.empty_reports.remove(server);
         }
     }
 
-    /// Records that `server` was empty at some time after the local server got its current disk. `now` is the local
-    /// server's uptime, and `uptime` is that of `server`.
+    /// Records a report that the disk of `server` is empty. `server` must have sent the report after the local server
+    /// got its current disk. `now` is the uptime of the local server, and `uptime` is the uptime of `server`.
     pub(super) fn record_empty_report(&mut self, now: Duration, server: &NodeId, uptime: Duration) {
         let report = EmptyReport {
             received_at: now,
@@ -91,7 +94,7 @@ impl<P> Bootstrap<P> {
         std::mem::take(&mut self.buffered_replies)
     }
 
-    /// Returns the other founders, or `None` if the cluster may not bootstrap yet.
+    /// Returns the founders, excluding the local server. Returns `None` if it is too early to bootstrap.
     pub(super) fn poll_founders(&mut self, now: Duration) -> Option<Founders> {
         let lifetime = self.interval * EMPTY_REPORT_TTL_INTERVALS;
         self.empty_reports
@@ -110,13 +113,14 @@ impl<P> Bootstrap<P> {
         (now >= self.deadline()?).then_some(founders)
     }
 
-    /// Returns the time at which a quorum stops waiting for the remaining servers.
+    /// Returns the time at which the quorum stops waiting for the remaining servers. Returns `None` if there is no
+    /// quorum of empty servers that started together.
     pub(super) fn deadline(&self) -> Option<Duration> {
         Some(self.quorum_since? + self.start_window())
     }
 
-    /// Returns whether a quorum of empty servers must wait for all other servers, because its members did not start
-    /// together.
+    /// Returns whether the bootstrap has to wait for all servers. That is the case if there are enough empty servers
+    /// for a quorum, but too few of them started together.
     pub(super) fn needs_all_servers(&self) -> bool {
         self.quorum_since.is_none() && self.is_quorum(self.empty_reports.len())
     }

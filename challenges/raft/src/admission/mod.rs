@@ -1,19 +1,20 @@
-//! Decides when a server that starts with an empty disk may vote and acknowledge entries.
+//! Decides when an empty server may vote and acknowledge entries. A server is *empty* if it starts with an empty disk.
 //!
-//! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term, or acknowledge an
-//! entry, forget it, and then help elect a leader without that entry. The server cannot even detect the loss, because a
-//! first start looks the same. Every empty server therefore stays out of the protocol until it is admitted in one of
-//! two ways:
+//! Raft assumes that disks survive. A server that has lost its disk could vote twice in one term. It could also
+//! acknowledge an entry, forget the entry, and then help elect a leader that lacks it. The server cannot even detect
+//! the loss, because its disk is also empty on its very first start. Every empty server therefore stays out of Raft
+//! until it is *admitted* in one of two ways:
 //!
-//! - Bootstrap (module [`bootstrap`]): the cluster is new, because all servers are empty, or a quorum of empty servers
-//!   started together. These servers are the cluster's *founders*.
-//! - Recovery (module [`roll_call`]): the server polls the others in a *roll call*, and learns enough to honor any vote
-//!   or acknowledgement that it may have forgotten.
+//! - Bootstrap (module [`bootstrap`]): the servers start a new cluster. They may do so if all servers are empty, or if
+//!   a quorum of empty servers started at about the same time. These servers become the cluster's *founders*.
+//! - Recovery (module [`roll_call`]): the server polls the other servers in a *roll call*. From the responses, it
+//!   derives a *floor*, which restricts its votes: the term must be high enough, and the candidate's log must be
+//!   sufficiently up-to-date. The floor keeps the server from contradicting a vote or acknowledgement that it has
+//!   forgotten.
 //!
-//! [`Admission`] sits between a server and its network. It drops some of the server's messages, which is safe because
-//! the protocol tolerates loss. The admission protocol's own data travels in [`Note`]s, which are attached to the
-//! server's messages. The first start of a cluster needs no extra message, because its notes travel with the first
-//! pre-vote.
+//! [`Admission`] is a filter between a server and the network. It drops some of the server's messages, which is safe
+//! because Raft tolerates message loss. The filters of different servers exchange [`Note`]s, which are attached to the
+//! servers' messages. A bootstrap needs no extra messages, because its notes travel with the first pre-vote.
 
 mod bootstrap;
 mod note;
@@ -31,7 +32,7 @@ use self::roll_call::RollCall;
 pub use self::state::{AdmissionState, DiskId, Floor, Founders, LogEnd, Status};
 use crate::message::{Term, Voters};
 
-/// Explains why an empty server does not bootstrap a cluster even though it can reach a quorum of empty servers.
+/// Explains why a quorum of empty servers cannot bootstrap a cluster: the servers did not start together.
 const NEEDS_ALL_SERVERS_MESSAGE: &str = "this node has no data, and neither have the nodes that respond. They did not start \
     together, so another node may have data. Start all nodes, or, if the cluster is new, restart these together";
 
@@ -41,8 +42,8 @@ const NEEDS_REPORTS_MESSAGE: &str = "this node has no data, but its cluster has 
 
 /// A server that runs an election protocol with terms, pre-votes and votes.
 ///
-/// The protocol may hold an election for term *t* only after a quorum has entered term *t* − 1 or later. This rule
-/// bounds the terms in which a server may have voted before it lost its disk.
+/// The protocol must obey one rule: before an election for term *t* starts, a quorum must have reached at least term
+/// *t* − 1. This rule bounds the terms in which a server may have voted before it lost its disk.
 pub trait Participant {
     /// A message between servers.
     type Packet;
@@ -50,10 +51,10 @@ pub trait Participant {
     /// Handles a message.
     fn step(&mut self, now: Duration, from: &NodeId, packet: Self::Packet);
 
-    /// Returns the state that another server needs in order to recover from a lost disk.
+    /// Returns this server's state, for another server that is recovering from the loss of its disk.
     fn report(&self) -> Report;
 
-    /// Becomes a follower in `term` after the loss of the disk.
+    /// Becomes a follower in `term`. Called when this server has recovered from the loss of its disk.
     fn rejoin(&mut self, now: Duration, term: Term);
 
     /// Returns a message's role in an election.
@@ -91,9 +92,10 @@ pub struct Outbound<P> {
 
 /// The filter between a server and its network.
 ///
-/// The *driver*, the code that performs the server's I/O, has the same contract as for [`Raft`](crate::Raft). The
-/// driver must store the [`state`](Self::state) with the records of each output of the server, and make both durable
-/// before it sends the output's messages.
+/// The *driver* is the code that performs the server's I/O. It has the same contract as the driver of a
+/// [`Raft`](crate::Raft). Each *output* of the server consists of records to store and messages to send. The driver
+/// must store the admission [`state`](Self::state) together with the records, and make both durable before it sends the
+/// messages.
 pub struct Admission<S: Participant> {
     id: NodeId,
     initial_voters: Voters,
@@ -102,10 +104,11 @@ pub struct Admission<S: Participant> {
     roll_call: RollCall,
     /// Founders that may not have learned of the bootstrap yet.
     uninformed_founders: BTreeSet<NodeId>,
-    /// Responses to roll calls that have not been sent yet.
+    /// The unsent responses to roll calls, by recipient.
     responses: BTreeMap<NodeId, Note>,
-    /// The time of the latest call of [`tick`](Self::tick).
+    /// The time of the latest call to [`tick`](Self::tick).
     now: Duration,
+    /// A diagnostic message for the driver to print.
     log_message: Option<String>,
 }
 
@@ -113,8 +116,11 @@ impl<S: Participant> Admission<S> {
     /// Creates the filter of a server that has just started.
     ///
     /// `initial_voters` is the cluster's initial configuration. `stored_state` is the admission state on the server's
-    /// disk. If it is `None`, a new disk ID is derived from `seed`, which must differ on every start. `interval` is the
-    /// time between roll calls and the unit of the bootstrap's timeouts. It should exceed a typical round trip.
+    /// disk. If there is no stored state, the disk gets a new ID, which is derived from `seed`. The seed must differ on
+    /// every start.
+    ///
+    /// `interval` is the time between roll calls, and should exceed a typical round-trip time. The bootstrap's timeouts
+    /// are multiples of this interval.
     pub fn new(
         server: &S,
         id: NodeId,
@@ -124,8 +130,8 @@ impl<S: Participant> Admission<S> {
         interval: Duration,
     ) -> Self {
         let state = stored_state.unwrap_or_else(|| {
-            // Earlier releases stored no admission state, so a nonzero term is the only evidence that the server was a
-            // member. The only voter of a cluster is also admitted at once, because it has no other server to ask.
+            // Admit the server at once in two cases. If its term is nonzero, it was a member under an earlier release,
+            // which stored no admission state. If it is the cluster's only voter, it has no other server to ask.
             let status = if server.report().term > 0 || initial_voters == [id.clone()] {
                 Status::founder(Founders::new())
             } else if initial_voters.contains(&id) {
@@ -156,7 +162,7 @@ impl<S: Participant> Admission<S> {
         &self.state
     }
 
-    /// Returns whether the server takes part in the protocol.
+    /// Returns whether the server has been admitted, and may therefore vote and acknowledge entries.
     pub fn is_admitted(&self) -> bool {
         matches!(self.state.status, Status::Member { .. })
     }
@@ -180,7 +186,8 @@ impl<S: Participant> Admission<S> {
         self.blocked_reason()
     }
 
-    /// Takes the pending diagnostic message, if the server has become blocked or has finished its recovery.
+    /// Takes the pending diagnostic message, if any. A message is created when the server becomes blocked or finishes
+    /// its recovery.
     pub fn take_log_message(&mut self) -> Option<String> {
         self.log_message.take()
     }
@@ -201,9 +208,9 @@ impl<S: Participant> Admission<S> {
             (Status::Member { floor, .. }, _) if floor.allows(purpose) => {
                 server.step(now, from, packet);
             }
-            // The candidate's log is behind `floor.log`, the minimum that this server has required of candidates since
-            // it lost its disk. Deliver the pre-vote if this server's own log has reached that minimum. The server will
-            // then reject the pre-vote by itself, and the candidate may need the information in the reply.
+            // The floor forbids this pre-vote, because the candidate's log is behind `floor.log`. Deliver the pre-vote
+            // anyway if this server's own log has reached `floor.log`. The server will then reject the pre-vote by
+            // itself, and the candidate may need the information in the reply.
             (Status::Member { floor, .. }, Purpose::PreVote(_))
                 if server.report().log >= floor.log =>
             {
@@ -223,8 +230,8 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Admits the server if the conditions are met. `now` is the time since the server started. The driver
-    /// calls this before it takes an output.
+    /// Admits the server if its bootstrap or recovery can finish. `now` is the time since the server started. The
+    /// driver calls this method before it takes the server's output.
     pub fn tick(&mut self, server: &mut S, now: Duration) {
         self.now = now;
         match self.state.status {
@@ -234,7 +241,7 @@ impl<S: Participant> Admission<S> {
         }
     }
 
-    /// Returns the time at which the next output is due, if there is one.
+    /// Returns the time at which the bootstrap or the recovery must next act, or `None` if nothing is scheduled.
     pub fn deadline(&self) -> Option<Duration> {
         match self.state.status {
             Status::New => self.bootstrap.deadline(),
@@ -263,8 +270,8 @@ impl<S: Participant> Admission<S> {
         outbound
     }
 
-    /// Returns the server's messages that may be sent, with their notes. Unlike [`output`](Self::output), this method
-    /// adds no roll calls or responses, because those must wait until the admission state is durable.
+    /// Returns those of the server's messages that may be sent, each with its note. Unlike [`output`](Self::output),
+    /// this method adds no roll calls or roll call responses, which must wait until the admission state is durable.
     pub fn filter(&self, messages: Vec<(NodeId, S::Packet)>) -> Vec<Outbound<S::Packet>> {
         let to_outbound = |(to, packet): (NodeId, S::Packet)| {
             let note = match &self.state.status {
@@ -300,6 +307,8 @@ impl<S: Participant> Admission<S> {
             }) => {
                 if self.state.status == Status::New && self.initial_voters.contains(from) {
                     self.bootstrap.record_disk(from, disk);
+                    // `seen` echoes this server's disk ID, if the sender knows it. A matching ID proves that the sender
+                    // was still empty after this server got its current disk.
                     if seen == Some(own_disk) {
                         self.bootstrap.record_empty_report(
                             now,
@@ -320,12 +329,13 @@ impl<S: Participant> Admission<S> {
                 let response = self.roll_call_response(server, from, disk);
                 self.responses.insert(from.clone(), response);
             }
+            // `Present` is the response to a roll call. `caller` echoes the disk ID in that roll call.
             Some(Note::Present { caller, report }) => {
                 if self.state.status == Status::Recovering && caller == own_disk {
                     self.roll_call.record_response(from, report);
                 }
             }
-            // The sender has been admitted, so the cluster already exists.
+            // Only an admitted server sends `Founders` or no note at all, so the cluster already exists.
             Some(Note::Founders(_)) | None => {
                 self.begin_recovery();
                 self.uninformed_founders.remove(from);
@@ -341,8 +351,8 @@ impl<S: Participant> Admission<S> {
             }
             Status::Member { floor, .. } => {
                 let mut report = server.report();
-                // Report at least `floor.log`, the log end that this server learned in its own recovery. This server
-                // may have lost its disk too, and may not have caught up yet.
+                // This server may have lost its disk too, and its log may not have caught up yet. Report at least
+                // `floor.log`, which is the log end that this server learned during its own recovery.
                 report.log = report.log.max(floor.log);
                 Some(report)
             }

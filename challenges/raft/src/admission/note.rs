@@ -1,21 +1,23 @@
-//! The messages of the admission protocol, which decides when a server with an empty disk may vote and acknowledge
-//! entries. These messages are piggybacked on the server's own messages.
+//! The messages of the admission protocol, which are called *notes*. A note is piggybacked on a regular Raft message.
+//!
+//! A server that starts with an empty disk must be *admitted* before it may vote or acknowledge entries. The admission
+//! protocol decides when that is safe.
 
 use serde::{Deserialize, Serialize};
 
 use super::state::{DiskId, Founders, LogEnd};
 use crate::message::{Term, Voters};
 
-/// Admission data attached to a message. A message without a note comes from a server that has been admitted.
+/// Admission data that is attached to a Raft message. If a message has no note, its sender has been admitted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
-    /// The sender's disk is empty, and the sender has not heard from any server with data.
+    /// The sender's disk is empty, and the sender has not heard from any server that has data on its disk.
     New {
-        /// The sender's disk.
+        /// The sender's disk ID.
         disk: DiskId,
-        /// The receiver's disk ID, if the sender has learned it. Echoing the ID proves that the note was sent after the
-        /// receiver got its current disk.
+        /// The receiver's disk ID, if the sender has seen it. By echoing the ID, the sender proves that this note was
+        /// sent after the receiver got its current disk.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen: Option<DiskId>,
         /// The time since the sender started, in milliseconds.
@@ -23,16 +25,17 @@ pub enum Note {
     },
     /// Lists the servers that bootstrapped the cluster.
     Founders(Founders),
-    /// A *roll call*, which requests a [`Report`]. The sender's disk is empty, but the cluster already exists.
+    /// A *roll call*, which asks the receiver for a [`Report`]. A server sends a roll call if its own disk is empty but
+    /// the cluster already exists.
     RollCall {
-        /// The sender's disk.
+        /// The sender's disk ID.
         disk: DiskId,
     },
-    /// The response to a roll call.
+    /// The response to a roll call (the server answers "present").
     Present {
         /// The disk ID of the server that sent the roll call.
         caller: DiskId,
-        /// The sender's state, or `None` if the sender has not been admitted either.
+        /// The sender's state, or `None` if the sender is itself still waiting to be admitted.
         report: Option<Report>,
     },
 }
@@ -46,6 +49,6 @@ pub struct Report {
     pub log: LogEnd,
     /// The voters of the server's latest configuration.
     pub voters: Voters,
-    /// Whether the server is the leader of `term` and its latest configuration is committed.
+    /// True if the server is the leader of `term` and has committed its latest configuration.
     pub leads: bool,
 }

@@ -1,21 +1,24 @@
-//! Recovery from a lost disk. In a *roll call*, an empty server polls the other servers of an existing cluster, to find
-//! out which votes and acknowledgements it may have forgotten.
+//! Recovery from a lost disk. A server that has lost its disk may have forgotten votes and acknowledgments that it
+//! sent. To find out what it may have promised, it polls the other servers of the cluster in a *roll call*.
 //!
-//! The server is *admitted*, and takes part in Raft again, once it has responses from the leader of the highest
-//! reported term *T* and from a quorum of other servers. That quorum overlaps every quorum that included the server
-//! before the disk was lost. This has three consequences:
+//! Let *T* be the highest term that any response reports. The recovering server needs responses from a quorum of other
+//! servers, and from the leader of *T*. It is then *admitted*, which means that it takes part in Raft again. The
+//! responding quorum overlaps every quorum that the server belonged to before it lost its disk. This has three
+//! consequences:
 //!
-//! - No term after *T* had a leader when the disk was lost. The leader of *T* therefore has every acknowledged entry
-//!   that is or can become committed, and the end of that leader's log becomes the server's [`Floor`]: the server votes
-//!   only for logs that are at least as up-to-date.
-//! - No term after *T* + 1 had a candidate, because a candidate needs pre-votes from a quorum in the term
-//!   before its own. The server therefore votes from term *T* + 2 on.
-//! - A server that has not responded may be a candidate in *T* + 1, and may win with a vote that was lost with the
-//!   disk. That vote was a promise to acknowledge no more entries of *T*. The recovering server keeps that promise by
-//!   rejoining in *T* + 1, which deposes the leader. If all servers have responded, there is no such candidate, and the
-//!   server rejoins in *T*.
+//! - When the disk was lost, no term after *T* had a leader. So if the server acknowledged an entry that is committed,
+//!   or may still be committed, the leader of *T* has that entry. The server therefore votes only for candidates whose
+//!   logs are at least as up-to-date as that leader's log. This restriction is part of the server's [`Floor`].
+//! - No term after *T* + 1 had a candidate. A candidate in *T* + 2 would have needed pre-votes from a quorum that had
+//!   reached *T* + 1, and some response would then report that term. The server can therefore safely vote from term
+//!   *T* + 2 on.
+//! - A server that has not responded may be a candidate in *T* + 1. The recovering server may have voted for that
+//!   candidate and then forgotten the vote. Such a vote is a promise to acknowledge no more entries in term *T*. The
+//!   recovering server keeps that promise by rejoining in *T* + 1, which deposes the leader of *T*. If all servers have
+//!   responded, there is no such candidate, and the server rejoins in *T*.
 //!
-//! If too few servers have data to elect a leader, as in a cluster of two, all servers must respond instead.
+//! Sometimes the servers that still have their data are too few to elect a leader, for example in a two-server cluster.
+//! The recovering server then waits for responses from all servers instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,10 +31,11 @@ use crate::message::{Term, Voters};
 
 /// The responses to a server's roll calls.
 pub(super) struct RollCall {
-    /// Each server's latest response, which is `None` if that server has not been admitted either.
+    /// Each server's latest response. `None` means that the responder has no state to report, because it is also
+    /// waiting to be admitted.
     responses: BTreeMap<NodeId, Option<Report>>,
-    /// Servers that have sent a message to this server. Roll calls go to them too, because membership changes may
-    /// have removed all initial voters.
+    /// The servers that have sent any message to this server. Roll calls include them, because membership changes may
+    /// have removed all of the initial voters.
     senders: BTreeSet<NodeId>,
     /// The time between two roll calls.
     interval: Duration,
@@ -53,8 +57,8 @@ impl RollCall {
         self.due_at
     }
 
-    /// Returns the servers to query now, and schedules the next roll call. These are all known current or former
-    /// voters, and all senders. Returns an empty set if no roll call is due.
+    /// If a roll call is due, returns the servers to poll and schedules the next roll call. Otherwise returns an empty
+    /// set. The recipients are all known voters (current or former), and all servers in `senders`.
     pub(super) fn take_due_recipients(
         &mut self,
         now: Duration,
@@ -77,8 +81,8 @@ impl RollCall {
         self.responses.insert(server.clone(), report);
     }
 
-    /// Returns the term in which this server, `id`, rejoins, and the limits on its votes. Returns `None` until enough
-    /// servers have responded.
+    /// Returns the term in which this server rejoins, and the restrictions on its future votes. Returns `None` until
+    /// enough servers have responded. `id` is this server's own ID.
     pub(super) fn rejoin_conditions(
         &self,
         now: Duration,
@@ -97,9 +101,9 @@ impl RollCall {
         let has_responded = |voter: &NodeId| voter == id || self.responses.contains_key(voter);
         let all_responded = voters.iter().all(has_responded);
         let has_quorum_and_leader = has_quorum && leader_report.is_some();
-        // A quorum without a leader is not enough. This server may have been the leader before it lost its disk. Its
-        // last entries may then still be in flight, and in a three-node cluster a follower commits an entry as soon as
-        // it stores the entry.
+        // A quorum without a leader is not enough, because this server may itself have been the leader. Its last
+        // entries may then be in flight, so that no response shows them. They can still be committed: in a three-server
+        // cluster, a follower commits an entry as soon as it has stored that entry.
         if !(has_quorum_and_leader || all_responded && !has_quorum) {
             return None;
         }
@@ -113,7 +117,8 @@ impl RollCall {
         } else if now >= self.due_at {
             (term + 1, term + 2)
         } else {
-            // Keep waiting: the missing responses may still arrive, which would avoid an election.
+            // Wait for the missing responses until the next roll call is due. If they arrive, this server can rejoin in
+            // the current term, which avoids an election.
             return None;
         };
         let log = self

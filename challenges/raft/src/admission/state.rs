@@ -1,5 +1,6 @@
 //! The persistent admission state of a server. A server that starts with an empty disk must be *admitted* before it may
-//! vote or acknowledge entries.
+//! vote or acknowledge entries. The server may have lost an earlier disk, and with it the record of its earlier votes
+//! and acknowledgments.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +16,8 @@ use crate::message::{Index, Term};
 pub struct DiskId(pub(crate) u64);
 
 impl DiskId {
-    /// Creates an ID from the low 48 bits of `seed`, because many JSON parsers are exact only up to 53 bits.
+    /// Creates an ID from the low 48 bits of `seed`. A 64-bit ID would not do, because many JSON parsers round integers
+    /// beyond 53 bits.
     pub(super) fn from_seed(seed: u64) -> Self {
         Self(seed & ((1 << 48) - 1))
     }
@@ -27,7 +29,7 @@ impl fmt::Display for DiskId {
     }
 }
 
-/// The servers that bootstrapped a cluster, and their disk IDs at that time.
+/// The *founders* are the servers that bootstrapped the cluster. This maps each founder to its disk ID at that time.
 pub type Founders = BTreeMap<NodeId, DiskId>;
 
 /// A server's admission state: the ID of its disk, and whether the server has been admitted with that disk.
@@ -43,22 +45,22 @@ pub struct AdmissionState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// The server's disk is empty, and the server has heard only from other empty servers. The server takes part in
-    /// pre-votes only.
+    /// The server's disk is empty, and it has heard only from servers whose disks are empty too. The server takes part
+    /// only in pre-votes.
     New,
-    /// The server is empty, but the cluster already exists. The server does not participate at all.
+    /// The server's disk is empty, but the cluster already exists. The server does not take part in Raft at all.
     Recovering,
-    /// The server takes part in the protocol.
+    /// The server has been admitted, and takes part in Raft.
     Member {
         /// The servers that bootstrapped the cluster. The map is empty if this server joined later.
         founders: Founders,
-        /// The limits on this server's votes.
+        /// The restrictions on how this server may vote.
         floor: Floor,
     },
 }
 
 impl Status {
-    /// Returns the status of a founder. A founder cannot have forgotten any vote, so its votes have no limits.
+    /// Returns the status of a founder. A founder cannot have forgotten any votes, so it may vote without restrictions.
     pub(super) fn founder(founders: Founders) -> Self {
         let floor = Floor::default();
         Self::Member { founders, floor }
@@ -74,19 +76,22 @@ pub struct LogEnd {
     pub index: Index,
 }
 
-/// Lower bounds on a server's votes. They keep the server from contradicting its actions before a disk loss.
+/// Restrictions on how a server may vote: a minimum term, and a minimum for how up-to-date the candidate's log must be.
+/// The restrictions keep the server from contradicting the votes and acknowledgments that it sent before it lost its
+/// disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Floor {
-    /// The first term in which the server is certain not to have voted.
+    /// The lowest term in which the server may vote. It may already have voted in earlier terms, before it lost its
+    /// disk.
     pub first_vote: Term,
-    /// The server votes only for logs that are at least this up-to-date. Such logs contain every committed entry that
-    /// the server may have acknowledged.
+    /// The server votes only for a candidate whose log is at least this up-to-date. Such a log contains every committed
+    /// entry that the server may have acknowledged.
     pub log: LogEnd,
 }
 
 impl Floor {
-    /// Returns whether a message respects the limits. The limits also apply when the server is a candidate, because a
-    /// candidate votes for itself.
+    /// Returns whether the restrictions allow an election message. `purpose` describes the message. The restrictions
+    /// also apply when the server is a candidate, because a candidate votes for itself.
     pub(super) fn allows(&self, purpose: Purpose) -> bool {
         match purpose {
             Purpose::PreVote(log) => log >= self.log,

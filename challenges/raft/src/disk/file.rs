@@ -1,4 +1,4 @@
-//! Stores the log in a real file, and selects the data directory.
+//! Stores a node's Raft log in a real file, and selects the data directory.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
@@ -12,13 +12,16 @@ use glomers::Context;
 use super::node_dir::{NodeDir, with_path};
 use super::{Disk, DiskWriteFuture, NODE_REPLACEMENT_HINT};
 
-/// The environment variable that Eddy, the test harness, sets to a directory that survives node restarts.
+/// The environment variable that names the data directory. Eddy, the test harness, sets it to a directory that survives
+/// node restarts.
 const DATA_DIR_ENV_VAR: &str = "EDDY_DATA_DIR";
 
-/// The name prefix of temporary data directories. The prefix is followed by a process ID and a start time.
+/// The name prefix of temporary data directories. The prefix is followed by the ID and start time of the process that
+/// owns the directory.
 const TEMP_DIR_PREFIX: &str = "glomers-raft-";
 
-/// A real file. Syncing runs on another thread, so the node continues to handle messages.
+/// A `Disk` that is backed by a real file. The file is synced on another thread, so the node can handle messages in the
+/// meantime.
 pub struct FileDisk {
     dir: Arc<NodeDir>,
     path: PathBuf,
@@ -27,17 +30,17 @@ pub struct FileDisk {
 
 impl FileDisk {
     /// Opens or creates the log of a node: `<data_dir>/<node>/raft.log`. On Unix, the node's directory stays locked
-    /// until the disk is dropped.
+    /// until the `FileDisk` is dropped.
     ///
     /// # Errors
     ///
-    /// Returns [`ErrorKind::ResourceBusy`] if the directory is still locked after one second, and
-    /// [`ErrorKind::NotFound`] if it has other files but no log. Any other error means that the directory or
-    /// the log cannot be created or opened.
+    /// Returns [`ErrorKind::ResourceBusy`] if someone else holds the directory's lock and does not release it within
+    /// one second. Returns [`ErrorKind::NotFound`] if the log is missing from a directory that contains other files.
+    /// Any other error means that the directory or the log cannot be created or opened.
     pub fn open(data_dir: &Path, node: &str) -> io::Result<Self> {
         let dir = NodeDir::lock(data_dir.join(escape_node_id(node)))?;
         let path = dir.path().join("raft.log");
-        // A node creates its log first, so other files without a log mean that the log was lost.
+        // A node creates its log before any other file. If only other files exist, the log has been lost.
         if !path.try_exists().map_err(|e| with_path(&path, &e))?
             && let Some(other_file) = dir.any_file()?
         {
@@ -59,7 +62,8 @@ impl FileDisk {
     }
 
     /// Opens this node's log in `explicit_dir`, or else in the default directory (see [`data_dir`]). If another process
-    /// has locked the directory, the node [fails](Context::fail), so that its process exits.
+    /// has locked the directory, this function also [reports a fatal error](Context::fail), which makes the current
+    /// process exit.
     ///
     /// # Errors
     ///
@@ -94,9 +98,10 @@ impl Disk for FileDisk {
     fn synced_length(&self) -> io::Result<u64> {
         match self.dir.synced_length()? {
             Some(length) => Ok(length),
-            // Without the file `raft.synced`, the synced length is unknown. But the log's first frame (checksummed
-            // write) may be a snapshot, which was synced before it replaced the old log. Report the first byte as
-            // synced, so that recovery rejects a damaged first frame instead of truncating it as a torn write.
+            // The file `raft.synced`, which records how many bytes of the log are durable, is missing. The log might
+            // begin with a snapshot, and a snapshot is always synced before it replaces the old log. Damage to the
+            // first frame (a checksummed write) may therefore be real corruption. Report one byte as synced, so that
+            // recovery rejects such a frame instead of discarding it as a torn write.
             None => Ok(self.file.metadata()?.len().min(1)),
         }
     }
@@ -151,8 +156,8 @@ fn open_log_file(path: &Path) -> io::Result<File> {
     options.open(path).map_err(|e| with_path(path, &e))
 }
 
-/// Returns the file name for a node ID. All bytes except letters, digits, `-` and `_` are escaped, so that an
-/// ID such as `../x` cannot escape the data directory.
+/// Returns the file name for a node ID. All bytes except letters, digits, `-` and `_` are percent-encoded, so that an
+/// ID such as `../x` cannot refer to a path outside the data directory.
 fn escape_node_id(node: &str) -> String {
     let escaped = node.bytes().map(|byte| match byte {
         b'-' | b'_' => char::from(byte).to_string(),
@@ -174,10 +179,10 @@ async fn run_blocking<T: Send + 'static>(
 /// Returns the directory in which this process keeps its logs: `explicit_dir`, or the value of
 /// `EDDY_DATA_DIR`, or a new temporary directory.
 ///
-/// A temporary directory cannot be found again after a restart, so a node that will be restarted needs one of the first
-/// two options. Eddy sets `EDDY_DATA_DIR`. Maelstrom sets no directory, but never restarts a node. Each process gets a
-/// new temporary directory, so that the process cannot recover the log of an earlier test. On systems with `/proc`, the
-/// temporary directories of exited processes are removed.
+/// A temporary directory cannot be found again after a restart, so a node that will be restarted needs `explicit_dir`
+/// or `EDDY_DATA_DIR`. Eddy sets that variable. Maelstrom sets no directory, but never restarts a node. Each process
+/// gets a new temporary directory, so that the process cannot recover the log of an earlier test. On systems with
+/// `/proc`, the temporary directories of exited processes are removed.
 ///
 /// # Errors
 ///
@@ -213,6 +218,7 @@ fn create_temp_dir(temp_root: &Path) -> io::Result<PathBuf> {
 /// Removes the temporary directories of exited processes. Process IDs can be reused, so a directory belongs to a
 /// running process only if the start time matches too.
 fn remove_abandoned_dirs(temp_root: &Path) {
+    // Without `/proc`, there is no way to tell which processes have exited.
     if start_time(process::id()).is_none() {
         return;
     }
@@ -231,11 +237,12 @@ fn parse_owner(name: &OsStr) -> Option<(u32, u64)> {
     Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
 }
 
-/// Returns the start time of a process in clock ticks since boot, field 22 of `/proc/<pid>/stat`.
-/// Returns `None` if there is no such process or no `/proc`.
+/// Returns the start time of a process, in clock ticks since boot. Returns `None` if there is no such process or no
+/// `/proc`.
 fn start_time(pid: u32) -> Option<u64> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let (_, after_name) = stat.rsplit_once(')')?;
+    // The start time is field 22, and `after_name` begins with field 3.
     after_name.split_whitespace().nth(19)?.parse().ok()
 }
 

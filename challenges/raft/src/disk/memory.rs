@@ -1,4 +1,4 @@
-//! Disks for simulated nodes. They survive a crash, but may lose unsynced bytes.
+//! Disks for simulated nodes. A disk survives a crash of its node, but may lose unsynced bytes.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -10,8 +10,8 @@ use rand::{Rng, RngExt};
 
 use super::{Disk, DiskWriteFuture};
 
-/// The disks of a cluster, by node. Clones share the same disks, so a node factory can give a restarted node its
-/// previous disk.
+/// The disks of a cluster, one per node. Clones share the same disks, so the code that restarts a node can give the
+/// node its previous disk.
 #[derive(Clone, Default)]
 pub struct Disks {
     disks: Rc<RefCell<BTreeMap<String, Rc<RefCell<DiskContents>>>>>,
@@ -19,14 +19,14 @@ pub struct Disks {
     losses: Rc<RefCell<Losses>>,
 }
 
-/// Crash and data loss counters. Tests use them to assert that torn writes occurred.
+/// Counts of crashes, and of the crashes that lost data. Tests use the counts to assert that torn writes occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
     /// Number of times a disk was opened again after a crash.
     pub crashes: u64,
     /// Number of crashes that lost unsynced bytes.
     pub unsynced: u64,
-    /// Number of crashes that kept a part of the unsynced bytes and lost the rest.
+    /// Number of crashes that kept some of the unsynced bytes and lost the rest (a torn write).
     pub torn: u64,
 }
 
@@ -54,7 +54,7 @@ impl Disks {
         self.sync_time.set(sync_time);
     }
 
-    /// Opens a node's disk as if after a crash, keeping a random prefix of the unsynced bytes.
+    /// Opens a node's disk. Only a random prefix of the unsynced bytes survives, as if the node had just crashed.
     pub fn open(&self, node: &str, rng: &mut impl Rng) -> MemoryDisk {
         let mut disks = self.disks.borrow_mut();
         let contents = Rc::clone(disks.entry(node.to_owned()).or_default());
@@ -83,7 +83,7 @@ impl Disks {
         *self.losses.borrow()
     }
 
-    /// Changes the durable bytes of a node's disk.
+    /// Calls `damage` to modify the durable bytes of a node's disk.
     pub fn damage(&self, node: &str, damage: impl FnOnce(&mut Vec<u8>)) {
         if let Some(contents) = self.disks.borrow().get(node) {
             damage(&mut contents.borrow_mut().durable_bytes);
@@ -99,7 +99,7 @@ pub struct MemoryDisk {
 }
 
 impl MemoryDisk {
-    /// Waits for the duration of an fsync, during which the node may crash.
+    /// Sleeps for as long as an fsync takes. The node may crash in the meantime.
     async fn fsync_delay(&self) {
         let sync_time = self.sync_time.get();
         if !sync_time.is_zero() {
@@ -117,9 +117,12 @@ impl Disk for MemoryDisk {
         Ok(self.contents.borrow().durable_bytes.clone())
     }
 
-    /// Counts only the bytes that [`replace`](Self::replace) wrote, and never more than the disk currently holds.
-    /// Appended bytes do not count, even after a sync. With [`Disks::damage`], a test can therefore simulate a torn
-    /// write by truncating the disk, and a lost disk by clearing it.
+    /// Returns the number of bytes that [`replace`](Self::replace) last wrote, capped at the disk's current length.
+    /// Appended bytes do not count, even after a sync.
+    ///
+    /// Without the cap, recovery would fail on a shortened disk, because synced bytes would be missing. With the cap, a
+    /// test can use [`Disks::damage`] to simulate a torn write (by truncating the disk) or a lost disk (by clearing
+    /// it).
     fn synced_length(&self) -> io::Result<u64> {
         let contents = self.contents.borrow();
         Ok(contents.replaced_bytes.min(contents.durable_bytes.len()) as u64)

@@ -1,8 +1,10 @@
-//! The disk: one append-only file that can be replaced as a whole.
+//! Raft's persistent storage. A *disk* is a single file that supports two kinds of write: appending bytes, and
+//! replacing the whole contents.
 //!
-//! Appended bytes are durable once [`sync`](Disk::sync) has returned. A crash before that may keep
-//! all of them, a prefix, or none. [`FileDisk`] is a real file; [`MemoryDisk`] simulates a disk that
-//! loses power.
+//! Appended bytes are durable once [`sync`](Disk::sync) has completed. If the node crashes before then, the file may
+//! keep all of those bytes, only a prefix, or none.
+//!
+//! [`FileDisk`] uses a real file. [`MemoryDisk`] simulates a disk, including the effects of a power loss.
 
 mod file;
 mod memory;
@@ -32,29 +34,33 @@ pub type Written<'a> = DiskWriteFuture<'a>;
 
 /// A file whose contents survive a process restart.
 pub trait Disk: 'static {
-    /// Returns the name of the disk for log messages.
+    /// Returns the name that identifies this disk in diagnostic messages.
     fn name(&self) -> String;
 
     /// Reads the whole file. Called once, before anything is written.
     fn read(&mut self) -> io::Result<Vec<u8>>;
 
     /// Returns how many bytes at the start of the file are known to have been synced. Recovery fails if any of those
-    /// bytes are damaged or missing. With the default of 0, recovery treats any damage at the end as a torn write.
+    /// bytes are damaged or missing.
+    ///
+    /// The default implementation returns 0. Recovery then treats any damage at the end of the file as a torn write.
     fn synced_length(&self) -> io::Result<u64> {
         Ok(0)
     }
 
-    /// Truncates the file to `length` bytes, which may be its full length, and makes those bytes durable.
-    /// Called once, after recovery has accepted the contents.
+    /// Truncates the file to `length` bytes, and makes the remaining contents durable. `length` may equal the current
+    /// length. Called once, after recovery has read and validated the file.
     fn truncate(&mut self, length: u64) -> io::Result<()>;
 
     /// Appends bytes. They are durable after the next [`sync`](Self::sync).
     fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
 
-    /// Makes all appended bytes durable. After an error the contents of the disk are unknown and the
-    /// disk must not be used again: a later sync may report success for pages that were lost.
+    /// Makes all appended bytes durable.
+    ///
+    /// After an error, the contents of the disk are unknown and the disk must not be used again. A retry is unsafe,
+    /// because a second sync may report success even though data was lost.
     fn sync(&mut self) -> DiskWriteFuture<'_>;
 
-    /// Replaces the contents durably and atomically: a crash leaves the old or the new contents.
+    /// Replaces the contents durably and atomically. After a crash, the file holds either the old or the new contents.
     fn replace(&mut self, contents: Vec<u8>) -> DiskWriteFuture<'_>;
 }

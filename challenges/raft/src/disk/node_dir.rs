@@ -1,20 +1,24 @@
 //! Locks a node's directory, and tracks how much of the node's log is durable.
 //!
-//! A truncated log looks like a log whose last write was torn. To distinguish the two, the file `raft.synced` records
-//! how many bytes of the log are known to be durable. That file is written only after the log has been synced. Any
-//! version that survives a crash is therefore a valid lower bound, and the file itself needs no sync.
+//! A torn last write is normal after a crash, but a log that has lost synced data is corrupt. In both cases, the log
+//! simply ends early. To distinguish the two cases, the file `raft.synced` records the *synced length*: how many bytes
+//! of the log are known to be durable.
+//!
+//! `raft.synced` is written only after the log has been synced. Even if a crash leaves an old value in the file, that
+//! value is a valid lower bound. The file itself therefore needs no sync.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// The file with the synced length: eight bytes and their CRC-32, both little endian.
+/// The file that stores the synced length as a `u64`, followed by a CRC-32 checksum. Both are little-endian.
 const SYNCED_LENGTH_FILE: &str = "raft.synced";
 
 /// A node's directory, which stays locked against other processes until this value is dropped.
 pub(super) struct NodeDir {
     path: PathBuf,
-    /// Holds the lock, which the operating system releases when the process ends for any reason.
+    /// The open directory, which holds the lock. The operating system releases the lock when the process exits or is
+    /// killed.
     handle: File,
 }
 
@@ -36,14 +40,14 @@ impl NodeDir {
         &self.path
     }
 
-    /// Syncs the directory, which makes its entries durable.
+    /// Syncs the directory, which makes changes to its list of files durable.
     pub(super) fn sync(&self) -> io::Result<()> {
         self.handle
             .sync_all()
             .map_err(|e| with_path(&self.path, &e))
     }
 
-    /// Returns the path of one of the directory's files, if it has any.
+    /// Returns the path of an arbitrary file in the directory, or `None` if the directory contains no files.
     pub(super) fn any_file(&self) -> io::Result<Option<PathBuf>> {
         for entry in fs::read_dir(&self.path).map_err(|e| with_path(&self.path, &e))? {
             let path = entry?.path();
@@ -54,8 +58,8 @@ impl NodeDir {
         Ok(None)
     }
 
-    /// Returns the synced length of the log in bytes, or `None` if `raft.synced` is missing or damaged.
-    /// Earlier releases did not write that file, and a power loss can tear it.
+    /// Returns the synced length of the log in bytes, or `None` if `raft.synced` is missing or damaged. Neither case is
+    /// an error: earlier releases did not write the file, and a power loss can damage it.
     pub(super) fn synced_length(&self) -> io::Result<Option<u64>> {
         let path = self.path.join(SYNCED_LENGTH_FILE);
         match fs::read(&path) {
@@ -65,9 +69,9 @@ impl NodeDir {
         }
     }
 
-    /// Records that the first `length` bytes of the log are durable, without syncing `raft.synced`. A power loss may
-    /// restore the previous value, which must then still be a lower bound. `length` must therefore not be less than
-    /// that value.
+    /// Records that the first `length` bytes of the log are durable. `length` must be at least the previous synced
+    /// length. This method does not sync `raft.synced`, so a power loss may bring back the previous value, and that
+    /// value must still be a valid lower bound.
     pub(super) fn raise_synced_length(&self, length: u64) -> io::Result<()> {
         self.write_synced_length(length).map(drop)
     }
@@ -81,7 +85,7 @@ impl NodeDir {
     fn write_synced_length(&self, length: u64) -> io::Result<File> {
         let path = self.path.join(SYNCED_LENGTH_FILE);
         let write = || {
-            // The record is overwritten in place, so that a kill never leaves the file empty.
+            // Overwrite the file without truncating it, so that killing the process cannot erase the stored length.
             let mut file = OpenOptions::new()
                 .write(true)
                 .create(true)
@@ -104,8 +108,8 @@ fn decode_length(bytes: &[u8]) -> Option<u64> {
     bytes.starts_with(&encode_length(length)).then_some(length)
 }
 
-/// Locks the directory itself. A lock file is not used, because creating one would modify the directory even if the
-/// node then refuses to start.
+/// Locks the directory itself instead of a lock file. Creating a lock file would modify the directory, and a node that
+/// refuses to start must leave its directory unchanged.
 #[cfg(unix)]
 fn lock(dir: &File) -> io::Result<()> {
     use std::time::Duration;
@@ -113,9 +117,9 @@ fn lock(dir: &File) -> io::Result<()> {
     use rustix::fs::{FlockOperation, flock};
     use rustix::io::Errno;
 
-    /// How long to wait for the lock. A killed process keeps its lock until its last sync has returned. A shorter
-    /// wait could refuse a node that is restarted at once; a longer one delays the error when another process
-    /// really is using the directory.
+    /// How long to wait for the lock. If a process is killed during an `fsync`, it keeps its lock until that call
+    /// finishes. With a shorter timeout, a node that restarts immediately could fail to get the lock. A longer timeout
+    /// would delay the error when another process really is using the directory.
     const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
     const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -157,7 +161,7 @@ fn parent(path: &Path) -> &Path {
     parent.unwrap_or(Path::new("."))
 }
 
-/// Adds the path to an error.
+/// Returns a copy of `error` whose message starts with `path`.
 pub(super) fn with_path(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }

@@ -1,4 +1,4 @@
-//! The pending commands and reads of a replica's clients.
+//! Tracks the commands and reads that clients have sent to this replica.
 //!
 //! Requests wait here until they complete. Messages may be lost, so a follower resends a request if the leader changes
 //! or does not reply in time.
@@ -16,11 +16,13 @@ use crate::message::{Command, Index, ReadId, Term};
 use crate::server::Raft;
 use crate::session::{Sessions, Stamped};
 
-/// The number of read IDs reserved for each boot (start) of the node, so that a late reply from an earlier boot matches
-/// no current read. The ranges are offset by the disk's random ID, because the boot count restarts at 1 on a new disk.
+/// The number of read IDs that are reserved for each *boot* (start of the node's process). Each boot uses a separate
+/// range of IDs, so a late reply from an earlier boot matches no current read.
+///
+/// The boot count restarts at 1 on a new disk, so the disk's random ID is also added to every read ID.
 const READ_IDS_PER_BOOT: u64 = 1 << 32;
 
-/// The leader to which a request was sent, and the send time.
+/// One attempt to submit a request to the leader.
 #[derive(Clone)]
 pub(super) struct Attempt {
     pub(super) term: Term,
@@ -29,8 +31,8 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
-    /// Returns whether a request must be sent. `previous` is the last attempt, and `current` holds the current term,
-    /// leader and time.
+    /// Returns whether a request must be sent now. `previous` is the request's last attempt, if any. `current` is the
+    /// attempt that would be made now.
     fn is_due(previous: Option<&Self>, current: &Self, retry_interval: Duration) -> bool {
         previous.is_none_or(|previous| {
             previous.term != current.term
@@ -42,7 +44,8 @@ impl Attempt {
 
 /// Pending commands from this node's clients.
 pub(super) struct PendingCommands<M: StateMachine> {
-    /// The name under which this node's commands are deduplicated: the node's ID and the ID of its disk.
+    /// The name that identifies this node when its commands are deduplicated. It consists of the node ID and the disk
+    /// ID.
     session_name: NodeId,
     boot: u64,
     last_sequence: u64,
@@ -51,7 +54,9 @@ pub(super) struct PendingCommands<M: StateMachine> {
 }
 
 struct PendingCommand<M: StateMachine> {
+    /// The command with its *stamp*, a unique ID that consists of the session name, boot count and sequence number.
     stamped: LogCommand<M>,
+    /// The last attempt, or `None` if the command has not been submitted yet.
     attempt: Option<Attempt>,
     client: oneshot::Sender<M::Output>,
 }
@@ -59,8 +64,8 @@ struct PendingCommand<M: StateMachine> {
 impl<M: StateMachine> PendingCommands<M> {
     pub(super) fn new(node: &str, disk: DiskId, boot: u64) -> Self {
         Self {
-            // The boot count restarts at 1 on a new disk. Without the disk ID, a command's stamp (name, boot and
-            // sequence number) could be reused after a disk loss.
+            // The boot count restarts at 1 on a new disk. Without the disk ID, a node that has lost its disk could
+            // reuse a stamp.
             session_name: format!("{node}@{disk}").into(),
             boot,
             last_sequence: 0,
@@ -88,8 +93,8 @@ impl<M: StateMachine> PendingCommands<M> {
         (sequence, receiver)
     }
 
-    /// Stops waiting for a command and returns the error for its client. If the command was never submitted to a
-    /// leader, the error is definite. Otherwise the command may still be committed, so the error is a timeout.
+    /// Stops waiting for a command, and returns the error to send to its client. If the command was never submitted to
+    /// a leader, it has definitely failed. Otherwise it may yet be committed, so the error is a timeout.
     pub(super) fn abandon(&mut self, sequence: u64) -> Error {
         match self.pending.remove(&sequence) {
             Some(PendingCommand { attempt: None, .. }) => {
@@ -106,7 +111,8 @@ impl<M: StateMachine> PendingCommands<M> {
         attempt: &Attempt,
         options: &Options,
     ) {
-        // A leader never retries within a term, because the command is already in its log.
+        // A leader appends each command to its own log, so it needs no retries until the term changes. Give it a
+        // practically infinite retry interval.
         let is_leader = raft.is_leader();
         let retry_interval = if is_leader {
             Duration::MAX / 2
@@ -138,7 +144,8 @@ impl<M: StateMachine> PendingCommands<M> {
         }
     }
 
-    /// Returns the time at which a follower next retries a command.
+    /// Returns the time of the next retry of a command, or `None` if no submitted command is pending. Only followers
+    /// retry after a timeout.
     pub(super) fn next_retry_at(&self, retry_interval: Duration) -> Option<Duration> {
         let attempts = self
             .pending
@@ -149,7 +156,8 @@ impl<M: StateMachine> PendingCommands<M> {
             .min()
     }
 
-    /// Replies to the client of a command, if this node accepted the command during the current boot.
+    /// Sends a command's output to the waiting client. Does nothing if the command came from another node or from an
+    /// earlier boot of this node.
     pub(super) fn complete(&mut self, stamped: &Stamped<M::Command>, output: &M::Output) {
         let is_own_command = *stamped.node == *self.session_name && stamped.boot == self.boot;
         let command = is_own_command.then(|| self.pending.remove(&stamped.sequence));
@@ -159,8 +167,8 @@ impl<M: StateMachine> PendingCommands<M> {
         }
     }
 
-    /// Replies to the clients whose commands are covered by a newly installed snapshot. This node never applies those
-    /// entries itself, so it takes their outputs from the snapshot's `sessions`.
+    /// Completes the pending commands that a newly installed snapshot already includes. This node never applies those
+    /// commands itself. It takes their outputs from `sessions`, the snapshot's deduplication table.
     pub(super) fn complete_from_sessions(&mut self, sessions: &Sessions<M::Output>) {
         let output_of = |sequence: u64| sessions.outcome(&self.session_name, self.boot, sequence);
         let completed: Vec<_> = self
@@ -185,15 +193,16 @@ impl<M: StateMachine> PendingCommands<M> {
 pub(super) struct PendingReads {
     /// Reads that are not in a batch yet. The next call of `submit` puts them into one.
     queued: Vec<oneshot::Sender<()>>,
-    /// Batches that wait for their read index, or for the log to be applied up to that index.
+    /// The batches that cannot be served yet. A batch first waits for the leader to return its read index, and then for
+    /// this node to apply the log up to that index.
     pending: BTreeMap<ReadId, ReadBatch>,
     last_id: ReadId,
 }
 
-/// Reads that arrived together and are confirmed together.
+/// Reads that arrived together and share one read index.
 struct ReadBatch {
     attempt: Option<Attempt>,
-    /// Index up to which the log must be applied; `None` before the leader has answered.
+    /// The read index, or `None` until the leader has answered.
     index: Option<Index>,
     clients: Vec<oneshot::Sender<()>>,
 }
@@ -243,7 +252,8 @@ impl PendingReads {
         }
     }
 
-    /// Returns the time at which a follower next retries a request for a read index.
+    /// Returns the time at which the next request for a read index must be retried. Returns `None` if no request is
+    /// waiting for an answer.
     pub(super) fn next_retry_at(&self, retry_interval: Duration) -> Option<Duration> {
         let unanswered = self.pending.values().filter(|batch| batch.index.is_none());
         let attempts = unanswered.filter_map(|batch| batch.attempt.as_ref());
@@ -261,7 +271,7 @@ impl PendingReads {
         }
     }
 
-    /// Serves the reads whose read index has been applied.
+    /// Serves the reads whose read index is at most `applied_index`.
     pub(super) fn serve_ready_reads(&mut self, applied_index: Index) {
         self.pending.retain(|_, reads| {
             let is_ready = reads.index.is_some_and(|index| index <= applied_index);

@@ -1,9 +1,10 @@
-//! A replica: a Raft server with its disk, its state machine, and the clients of its node.
+//! A replica combines a Raft server with a disk and a state machine, and serves the requests of its node's clients.
 //!
-//! The replica processes its input in batches. For each batch, the replica writes the server's output to disk with a
-//! single sync, sends the messages, applies committed entries, and replies to clients. Input that arrives during a sync
-//! waits for the next batch, so the busier a node is, the more commands share a sync and a message. Only heartbeats do
-//! not wait.
+//! The replica processes its input in batches. For each batch, it writes the server's new records to disk with a single
+//! sync. It then sends the server's messages, applies committed entries, and replies to clients.
+//!
+//! Input that arrives during a sync waits for the next batch. On a busy node, many commands therefore share one sync
+//! and one message. Heartbeats are the exception: they are sent and answered even during a sync.
 
 mod clients;
 mod replicated;
@@ -34,8 +35,8 @@ use crate::server::{Config, Output, Raft};
 use crate::session::Stamped;
 use crate::wal::{Recovered, Wal};
 
-/// The limit on the sum of two numbers: the pending commands, and the reads that are queued for the next batch. Further
-/// requests fail as temporarily unavailable.
+/// The maximum number of pending commands and queued reads, taken together. Further requests fail with the error
+/// "temporarily unavailable".
 const MAX_PENDING_REQUESTS: usize = 10_000;
 
 /// The longest sleep between two batches. The limit is needed because tokio's timers have a limited range.
@@ -74,7 +75,7 @@ pub struct Options {
     pub request_timeout: Duration,
     /// Time after which a follower forwards a command or read to the leader again.
     pub retry_interval: Duration,
-    /// No snapshot is taken while the log on disk is smaller than this many bytes.
+    /// The size, in bytes, that the log on disk must reach before the replica takes a snapshot.
     pub log_bytes_min: u64,
 }
 
@@ -93,7 +94,7 @@ impl Options {
 /// A Raft server and its state machine.
 pub struct Replica<M: StateMachine> {
     state: RefCell<State<M>>,
-    /// The write-ahead log, until `run` takes it.
+    /// The write-ahead log. `run` takes ownership of it and leaves `None` here.
     wal: Cell<Option<Wal>>,
     /// Notified when a request or a message has arrived.
     input_arrived: Notify,
@@ -103,7 +104,8 @@ pub struct Replica<M: StateMachine> {
 
 struct State<M: StateMachine> {
     raft: Raft<LogCommand<M>>,
-    /// The admission filter, which keeps a server with an empty disk from voting until that is safe.
+    /// Filters the server's messages. A server that starts with an empty disk may have forgotten its votes, so this
+    /// filter keeps it from voting until it has been safely *admitted* to the cluster.
     admission: Admission<Raft<LogCommand<M>>>,
     replicated_state: ReplicatedState<M>,
     commands: PendingCommands<M>,
@@ -137,7 +139,7 @@ impl<M: StateMachine> Replica<M> {
             seed,
             persistent,
         );
-        // The log stores one admission state per Raft group. A replica has a single group, number 0.
+        // The write-ahead log stores one admission state per Raft group. A replica uses only group 0.
         let admission = raft.admission(wal.admission_state(0).cloned(), seed);
         let disk = admission.state().disk;
         let state = State {
@@ -161,9 +163,9 @@ impl<M: StateMachine> Replica<M> {
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no leader was known before the request timeout. The command was
-    /// then not applied and never will be. Any other error is indefinite: the command may have been applied,
-    /// or may be applied later.
+    /// Returns "temporarily unavailable" if the request times out before this replica learns of any leader. In that
+    /// case, the command was not applied and never will be. Any other error is indefinite: the command may have been
+    /// applied, or may be applied later.
     pub async fn execute(&self, command: M::Command) -> Result<M::Output> {
         let deadline = Instant::now() + self.options.request_timeout;
         let (sequence, outcome) = self
@@ -189,7 +191,7 @@ impl<M: StateMachine> Replica<M> {
     ///
     /// # Errors
     ///
-    /// Returns "temporarily unavailable" if no majority confirms the read before the request timeout.
+    /// Returns "temporarily unavailable" if the request times out before a majority has confirmed the read.
     pub async fn read<T>(&self, view: impl FnOnce(&M) -> T) -> Result<T> {
         let deadline = Instant::now() + self.options.request_timeout;
         let confirmation = self.state.borrow_mut().ensure_accepting()?.reads.accept();
@@ -233,8 +235,8 @@ impl<M: StateMachine> Replica<M> {
     async fn run_event_loop(&self, cx: &Context, mut wal: Wal) -> io::Result<()> {
         loop {
             if self.state.borrow().raft.deadline() <= self.now() {
-                // The node may have been suspended. Yield, so that messages that arrived in the meantime are
-                // handled before the expired deadline.
+                // The server's timer has expired, perhaps only because this process was suspended. Yield, so that the
+                // server first sees the messages that arrived in the meantime.
                 yield_now().await;
             }
             let mut output = self
@@ -250,7 +252,7 @@ impl<M: StateMachine> Replica<M> {
                 let describe = |entry: &LogCommand<M>| M::describe(&entry.command);
                 self.state.borrow().raft.display_state(describe)
             });
-            // Postpone compaction while a follower is catching up, until the log reaches its hard limit.
+            // Postpone compaction while a follower is catching up, but only until the log reaches its hard size limit.
             if wal.should_compact() && (wal.must_compact() || !self.has_lagging_follower()) {
                 let records = self.state.borrow_mut().compact()?;
                 self.await_write(cx, wal.rewrite(records)).await?;
@@ -264,7 +266,7 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Passes an output's messages through the admission filter, and adds the admission state to the next write.
+    /// Passes outgoing messages through the admission filter, and adds the filter's state to the next disk write.
     fn filter_messages(
         &self,
         cx: &Context,
@@ -350,8 +352,8 @@ impl<M: StateMachine> State<M> {
         Ok(self)
     }
 
-    /// Returns `error`. If this server is blocked because it started with an empty disk, appends the reason to the
-    /// error's text.
+    /// Extends the text of `error` with an explanation if the admission filter is blocking this server. Otherwise
+    /// returns `error` unchanged.
     fn add_admission_context(&self, mut error: Error) -> Error {
         if let Some(reason) = self.admission.blocked_reason() {
             error.text = format!("{}: {reason}", error.text);

@@ -8,8 +8,8 @@ use super::{LogCommand, StateMachine};
 use crate::message::Index;
 use crate::session::Sessions;
 
-/// A state machine and its client sessions, which record the executed commands for deduplication. Both are determined
-/// by the log.
+/// A state machine and its client sessions. The sessions record which commands have been executed, so that duplicates
+/// can be skipped. The state machine and the sessions both depend only on the applied log entries.
 #[derive(Serialize, Deserialize)]
 #[serde(bound = "")]
 pub(super) struct ReplicatedState<M: StateMachine> {
@@ -43,8 +43,9 @@ impl<M: StateMachine> ReplicatedState<M> {
         &self.sessions
     }
 
-    /// Applies the next log entry and returns the output of its command. Returns `None` if the entry has no command, if
-    /// the command is a duplicate, or if the node that submitted the command has stopped waiting for it.
+    /// Applies the next log entry, and returns the output of its command. Returns `None` if the entry has no command or
+    /// if the command is skipped. A command is skipped if it is a duplicate, or if the node that submitted it has
+    /// stopped waiting for the output.
     pub(super) fn apply(
         &mut self,
         index: Index,

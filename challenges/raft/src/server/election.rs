@@ -1,11 +1,12 @@
-//! Leader election: pre-votes, votes and role transitions (§5.2, §5.4.1).
+//! Leader election: pre-votes, votes and role transitions (Raft paper, §5.2 and §5.4.1).
 //!
-//! A server whose election timeout expires first asks whether it could win. This is the *pre-vote* (dissertation,
-//! §9.6). A pre-vote does not increment the term, so a server that returns from a partition does not depose a working
-//! leader. The server enters the next term and requests votes only after a majority has granted the pre-vote.
+//! When a server's election timeout expires, the server first asks its peers whether they would vote for it. This is
+//! the *pre-vote* (Ongaro's dissertation, §9.6). The server enters the next term and requests real votes only after a
+//! majority has granted the pre-vote. A server that was cut off by a partition therefore does not increment its term,
+//! and does not depose a working leader when the partition heals.
 //!
-//! When a candidate's election timeout expires, the candidate starts another pre-vote for the next term, but still
-//! counts votes for the current term. An election therefore succeeds even if messages take longer than the timeout.
+//! If an election times out, the candidate starts a pre-vote for the next term, but keeps counting late votes for the
+//! current term. An election can therefore succeed even if messages take longer than the timeout.
 
 use std::collections::BTreeSet;
 
@@ -23,13 +24,13 @@ pub(super) struct Candidate {
     asked_servers: BTreeSet<NodeId>,
     /// Servers that would vote for the candidate in the next term.
     pre_votes: BTreeSet<NodeId>,
-    /// Servers that voted for the candidate in the current term. Empty until the candidate wins a pre-vote and requests
-    /// votes.
+    /// Servers that voted for the candidate in the current term. The set is empty until the candidate wins a pre-vote
+    /// and starts the election.
     votes: BTreeSet<NodeId>,
 }
 
 impl<C: Command> Raft<C> {
-    /// Starts a pre-vote after an election timeout (Figure 2, followers rule 2, candidates rule 4).
+    /// Starts a pre-vote after an election timeout (Figure 2, rule 2 for followers and rule 4 for candidates).
     pub(super) fn start_pre_vote(&mut self) {
         self.leader_id = None;
         self.reset_election_deadline();
@@ -49,7 +50,8 @@ impl<C: Command> Raft<C> {
         self.start_election_if_pre_vote_won();
     }
 
-    /// Requests a pre-vote from each of `servers` that has not been asked since the last election timeout.
+    /// Requests a pre-vote from `servers`. Skips any server that has already been asked since the last election
+    /// timeout.
     fn request_pre_votes(&mut self, servers: &[NodeId]) {
         let (last_log_index, last_log_term) = (self.log().last_index(), self.log().last_term());
         for server in servers {
@@ -65,7 +67,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Grants a pre-vote to a candidate that could be elected, unless there is a working leader.
+    /// Grants a pre-vote if the candidate's log is up-to-date and this server knows of no working leader.
     pub(super) fn handle_pre_vote(
         &mut self,
         from: &NodeId,
@@ -83,9 +85,11 @@ impl<C: Command> Raft<C> {
         self.notify_removed_server(from);
     }
 
-    /// Counts a pre-vote. A reply contains `voters`, the sender's configuration, only if that configuration does not
-    /// include this server. The candidate then also requests pre-votes from those voters. A server that missed its own
-    /// removal from the cluster can thus reach the leader, and is then [notified](Self::notify_removed_server) of the
+    /// Counts a pre-vote.
+    ///
+    /// If the sender's cluster configuration does not include this server, `voters` lists the voters in that
+    /// configuration. This server then asks those voters for pre-votes too. That way, a server that was removed from
+    /// the cluster without noticing can reach the leader, which [notifies](Self::notify_removed_server) it of the
     /// removal.
     pub(super) fn handle_pre_vote_reply(
         &mut self,
@@ -100,7 +104,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Starts an election once a majority has granted the pre-vote (Figure 2, candidates rule 1).
+    /// Starts an election once a majority has granted the pre-vote (Figure 2, rule 1 for candidates).
     fn start_election_if_pre_vote_won(&mut self) {
         match &self.role {
             Role::Candidate(candidate)
@@ -128,8 +132,8 @@ impl<C: Command> Raft<C> {
         self.become_leader_if_elected();
     }
 
-    /// Handles RequestVote (Figure 2, receiver's rule 2). A server grants one vote per term, and only to a
-    /// candidate whose log is at least as up-to-date as the receiver's.
+    /// Handles RequestVote (Figure 2, rule 2 for the receiver). A server votes for at most one candidate per term. The
+    /// candidate's log must be at least as up-to-date as the server's own log.
     pub(super) fn handle_request_vote(
         &mut self,
         from: &NodeId,
@@ -149,10 +153,11 @@ impl<C: Command> Raft<C> {
         self.send(from, Rpc::RequestVoteReply { vote_granted });
     }
 
-    /// Counts a vote, but only if this server has requested votes since it last became a candidate. A leader that
-    /// resigned or restarted may receive late duplicates of the votes that elected it. Those duplicates must not
-    /// reelect the server in the same term, because the server would then mistake late replies to its old heartbeats
-    /// for confirmations of new reads.
+    /// Counts a vote. The vote is ignored if this server has not requested votes since it last became a candidate.
+    ///
+    /// That check matters for a leader that has stepped down or restarted. Such a server may receive late duplicates of
+    /// the votes that elected it, and must not be reelected in the same term. Otherwise, it could mistake late replies
+    /// to its old heartbeats for proof that it is still the leader, and serve stale reads.
     pub(super) fn handle_request_vote_reply(&mut self, from: &NodeId, vote_granted: bool) {
         match &mut self.role {
             Role::Candidate(candidate) if vote_granted && candidate.votes.contains(&self.id) => {
@@ -163,7 +168,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Becomes the leader once a majority has voted for this server (Figure 2, candidates rule 2).
+    /// Becomes the leader once a majority has voted for this server (Figure 2, rule 2 for candidates).
     fn become_leader_if_elected(&mut self) {
         match &self.role {
             Role::Candidate(candidate)
@@ -175,17 +180,17 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns whether a log is at least as up-to-date as this server's: logs are compared by the term of their last
-    /// entry, and then by length (§5.4.1).
+    /// Returns whether a candidate's log is at least as up-to-date as this server's log. Logs are compared by the term
+    /// of their last entry, and then by length (§5.4.1).
     fn is_up_to_date(&self, last_log_index: Index, last_log_term: Term) -> bool {
         (last_log_term, last_log_index) >= (self.log().last_term(), self.log().last_index())
     }
 
-    /// Becomes the leader and appends a no-op entry. A leader learns which entries are committed only by
-    /// committing an entry of its own term (§8).
+    /// Becomes the leader and appends a no-op entry. A new leader must commit an entry from its own term to learn which
+    /// earlier entries are committed (§8).
     fn become_leader(&mut self) {
-        // Allow extra time for each follower's first reply, which may be late on a slow network. A `last_heard_at` in
-        // the future postpones the timeout in `check_quorum`.
+        // On a slow network, a follower's first reply may be late. Set `last_heard_at` to a time in the future, so that
+        // `check_quorum` waits longer for that reply.
         let last_heard_at = self.now + self.config.election_timeout.end * 3;
         let next_index = self.log().last_index() + 1;
         self.role = Role::Leader(Leader::new(&self.peers, next_index, last_heard_at));
@@ -208,7 +213,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Becomes a follower of `leader`, which has sent an AppendEntries or InstallSnapshot request in the current term
-    /// (Figure 2, candidates rule 3).
+    /// (Figure 2, rule 3 for candidates).
     pub(super) fn follow_leader(&mut self, leader: &NodeId) {
         assert!(
             !self.is_leader(),
@@ -222,8 +227,8 @@ impl<C: Command> Raft<C> {
         self.reset_election_deadline();
     }
 
-    /// Steps down if no majority has responded within an election timeout. A leader must not keep accepting
-    /// commands that it cannot commit (dissertation, §6.2).
+    /// Steps down if this leader has not heard from a majority within an election timeout. A leader must not keep
+    /// accepting commands that it cannot commit (dissertation, §6.2).
     pub(super) fn check_quorum(&mut self) {
         let Role::Leader(leader) = &self.role else {
             return;

@@ -1,15 +1,15 @@
 //! Sends heartbeats and their replies while the disk is busy.
 //!
-//! The *driver*, the code that performs a server's I/O, repeatedly takes the server's *output* and writes the output's
-//! records to disk. All other messages wait until that write is durable. If heartbeats waited too, an fsync that takes
-//! longer than an election timeout would depose a leader.
+//! The *driver* is the code that performs a server's I/O. It repeatedly takes the server's *output*, which includes
+//! records to persist and messages to send. Normally, the messages wait until the records are durable. If heartbeats
+//! waited too, an fsync that takes longer than an election timeout would depose a leader.
 //!
-//! A heartbeat needs no new records, so the driver sends it during the write. Such a heartbeat refers only to entries
-//! that the follower has acknowledged or that a snapshot includes. The reply acknowledges only entries that are already
-//! durable. Neither message is sent until the current term is durable.
+//! A heartbeat depends on no new records, so the driver sends it during the write. The heartbeat refers only to entries
+//! that the follower has already acknowledged, or to the last entry of a snapshot. The follower's reply acknowledges
+//! only entries that are already durable. Neither message is sent until the sender's current term is durable.
 //!
-//! A leader whose disk hangs cannot commit anything, so it must be replaced. Such a leader stops sending heartbeats
-//! after [`slow_write_limit`](super::Config::slow_write_limit).
+//! A leader whose disk hangs cannot commit anything, so it must be replaced. A leader therefore stops sending
+//! heartbeats once a write has taken longer than [`slow_write_limit`](super::Config::slow_write_limit).
 
 use std::time::Duration;
 
@@ -22,15 +22,15 @@ use crate::message::{Appended, Command, Index, Packet, Rpc, Term};
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct DurableState {
     term: Term,
-    /// The index up to which the durable log matches the log of the leader of `term`. The logs keep matching for the
-    /// whole term, because a leader only appends to its log.
+    /// The durable log matches the leader's log up to this index. The match holds throughout `term`, because a leader
+    /// only appends to its log.
     matched_index: Index,
 }
 
 impl<C: Command> Raft<C> {
-    /// Returns the messages that may be sent while the last output is being written. The driver
-    /// calls this after each message that arrives during a write, and at
-    /// [`heartbeat_deadline_during_write`](Self::heartbeat_deadline_during_write).
+    /// Returns the messages that may be sent while the latest output is being written. During a write, the driver calls
+    /// this method whenever a message arrives, and when
+    /// [`heartbeat_deadline_during_write`](Self::heartbeat_deadline_during_write) is reached.
     pub fn take_messages_during_write(&mut self, now: Duration) -> Vec<(NodeId, Packet<C>)> {
         self.advance_clock(now);
         if self
@@ -49,7 +49,8 @@ impl<C: Command> Raft<C> {
         self.take_messages_during_write(now)
     }
 
-    /// Returns the time at which a heartbeat is due during a write; `None` if there is none to send.
+    /// Returns the time at which the next heartbeat is due, or `None` if no further heartbeat may be sent during the
+    /// current write.
     pub fn heartbeat_deadline_during_write(&self) -> Option<Duration> {
         let Role::Leader(leader) = &self.role else {
             return None;
@@ -76,8 +77,8 @@ impl<C: Command> Raft<C> {
         self.durable_state = std::mem::replace(&mut self.pending_durable_state, next);
     }
 
-    /// Replies to an AppendEntries request. The reply is sent immediately if it depends only on durable state.
-    /// Otherwise it is delayed until the next output has been written.
+    /// Replies to an AppendEntries request, echoing the request's `round` number. The reply is sent immediately if it
+    /// depends only on durable state. Otherwise it is delayed until the next output has been written.
     pub(super) fn reply_to_append_entries(&mut self, to: &NodeId, outcome: Appended, round: u64) {
         let is_durable = match outcome {
             Appended::Matched(index) => {
@@ -94,9 +95,9 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Sends an interim reply to the last delayed request, once the write has taken longer than a heartbeat
-    /// interval. The reply acknowledges only durable entries, but shows the leader that this follower is
-    /// alive.
+    /// Sends an interim reply to the latest request whose real reply is delayed. This happens only once the write has
+    /// taken longer than a heartbeat interval. The interim reply acknowledges only durable entries, but it shows the
+    /// leader that this follower is alive.
     fn send_interim_reply(&mut self) {
         let is_slow = self.now >= self.last_output_at + self.config.heartbeat_interval;
         if !(is_slow && self.is_term_durable() && self.now < self.write_deadline()) {
@@ -142,7 +143,8 @@ impl<C: Command> Raft<C> {
         self.durable_state.term == self.current_term()
     }
 
-    /// Returns the time after which the current write counts as hung, so that no more messages are sent during it.
+    /// Returns the time at which the current write counts as hung. After that time, all messages wait for the write to
+    /// finish.
     fn write_deadline(&self) -> Duration {
         self.last_output_at + self.config.slow_write_limit
     }

@@ -1,22 +1,24 @@
 //! Cluster membership changes. Section numbers in this file refer to chapter 4 of Ongaro's dissertation.
 //!
-//! A *configuration* is the set of voting servers, and is stored as a log entry. It takes effect on a server as soon as
-//! the server stores it, even before it is committed. Consecutive configurations differ by a single server, so their
-//! majorities always overlap (§4.1). Three rules keep changes safe:
+//! A *configuration* is the set of voting servers, and is stored as a log entry. A server uses a configuration as soon
+//! as it stores the entry, even before the entry is committed. Consecutive configurations differ by a single server, so
+//! their majorities always overlap (§4.1). Three rules keep changes safe:
 //!
-//! - A leader appends a configuration only after the previous one is committed, and after the leader has committed an
-//!   entry of its own term. Without the second condition, two leaders could each change the same configuration in a
-//!   different way (Ongaro, "Bug in single-server membership changes", raft-dev, July 2015).
-//! - A server handles requests from any sender, because the server may be a voter in a configuration that it has not
-//!   received yet. Only replies from voters are counted.
-//! - Only voters start elections, with one exception: a removed server may still start one while its removal is
-//!   uncommitted. During that time, the other servers may be unable to elect a leader without that server (§4.2.2).
+//! - A leader appends a configuration only if two conditions hold: the previous configuration is committed, and the
+//!   leader has committed an entry of its own term. Without the second condition, two leaders could each change the
+//!   same configuration in a different way (Ongaro, "Bug in single-server membership changes", raft-dev, July 2015).
+//! - A server handles requests from any sender, because its own configuration may be out of date. For example, the
+//!   server may not know yet that it has become a voter. Replies count toward a majority only if they come from voters.
+//! - Only voters start elections, with one exception: a removed server may still start an election while its removal is
+//!   uncommitted. During that time, the other servers may be unable to elect a leader without it (§4.2.2).
 //!
-//! A new server first catches up as a *learner*, which stores the log and does not vote (§4.2.1). A leader that removes
-//! itself keeps leading until the removal is committed (§4.2.2). A removed server cannot disrupt the others, because
-//! servers that have a leader deny pre-votes (§4.2.3). The leader sends a removed server the log up to its removal,
-//! even if that server starts a pre-vote much later. If the removed server does not know the leader, it finds the
-//! leader through the configuration in the pre-vote replies.
+//! A new server first catches up as a *learner*, which stores the log but does not vote (§4.2.1). A leader that removes
+//! itself keeps leading until the removal is committed (§4.2.2).
+//!
+//! A removed server cannot disrupt the others, because they deny its pre-vote requests while they have a leader
+//! (§4.2.3). To inform the removed server, the leader sends it the log up to the entry that removed it. If the server
+//! misses that entry and requests a pre-vote much later, the leader sends the log again. Pre-vote replies include the
+//! configuration, so a removed server can also find a leader that it does not know yet.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -31,20 +33,21 @@ use crate::persistent::Record;
 /// The reason why a configuration change was rejected. The change had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeRefused {
-    /// This server is not the leader.
+    /// The server that was asked to make the change is not the leader.
     NotLeader,
     /// The previous change is not committed, or the leader has not committed an entry in its term yet.
     TooEarly,
-    /// The server is not a learner that has caught up.
+    /// The server to add is not the learner, or has not caught up yet.
     NotCaughtUp,
-    /// The server to add is already a voter, or the server to remove is not a voter or is the only one.
+    /// The server to add is already a voter, or the server to remove is not a voter. Removing the last voter is also
+    /// refused with this error.
     NoChange,
 }
 
 /// Membership changes on the leader.
 impl<C: Command> Raft<C> {
-    /// Starts replicating the log to `id` as a learner (a non-voting server), and drops any previous learner. The
-    /// learner is dropped when this server stops leading.
+    /// Starts replicating the log to `id` as a learner (a non-voting server). A leader has at most one learner, so `id`
+    /// replaces any previous learner. The learner is dropped when this server stops leading.
     ///
     /// # Errors
     ///
@@ -78,7 +81,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the learner of this leader, if there is one.
+    /// Returns the current learner. Returns `None` if there is no learner or this server is not the leader.
     pub fn learner(&self) -> Option<&NodeId> {
         match &self.role {
             Role::Leader(leader) => Some(&leader.learner.as_ref()?.id),
@@ -86,9 +89,11 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns whether the learner is responsive and has caught up. The learner catches up in *rounds*, each of which
-    /// replicates the entries that existed when the round began. It has caught up if its last round took less than an
-    /// election timeout. Such a learner can become a voter without delaying commits for long (§4.2.1).
+    /// Returns whether the learner is responsive and has caught up. Such a learner can become a voter without delaying
+    /// commits for long (§4.2.1).
+    ///
+    /// The leader replicates to the learner in *rounds*. Each round covers the entries that existed when the round
+    /// began. The learner has caught up if the last round took less than an election timeout.
     pub fn is_learner_caught_up(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -100,7 +105,7 @@ impl<C: Command> Raft<C> {
         learner.is_caught_up && self.now < last_heard_at + self.config.election_timeout.start
     }
 
-    /// Makes the learner a voter. Returns the index of the new configuration.
+    /// Promotes the learner `id` to a voter. Returns the log index of the new configuration.
     ///
     /// # Errors
     ///
@@ -120,7 +125,7 @@ impl<C: Command> Raft<C> {
         Ok(self.append_entry(None, Some(voters)))
     }
 
-    /// Removes a voter, which may be this leader. Returns the index of the new configuration.
+    /// Removes a voter, which may be the leader itself. Returns the log index of the new configuration.
     ///
     /// # Errors
     ///
@@ -148,9 +153,11 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the time since the leader last heard from `id`, a voter or the learner. A new leader allows a grace
-    /// period for the first reply, during which the result is zero. Returns `None` if this server is not the leader or
-    /// does not replicate to `id`.
+    /// Returns the time since the leader last heard from `id`, which is a voter or the learner. Returns `None` if this
+    /// server is not the leader or does not replicate to `id`.
+    ///
+    /// A newly elected leader gives each follower a grace period for its first reply. During that period, the result is
+    /// zero.
     pub fn time_since_last_reply(&self, id: &NodeId) -> Option<Duration> {
         match &self.role {
             Role::Leader(leader) => {
@@ -194,7 +201,7 @@ impl<C: Command> Raft<C> {
         self.voters.len() / 2 + 1
     }
 
-    /// Returns whether the servers `a` and `b` together form a majority.
+    /// Returns whether two distinct servers, `a` and `b`, are enough to form a majority.
     pub(super) fn are_majority(&self, a: &NodeId, b: &NodeId) -> bool {
         self.majority() == 2 && self.is_voter(a) && self.is_voter(b)
     }
@@ -217,11 +224,13 @@ impl<C: Command> Raft<C> {
         self.is_member() || !self.is_configuration_committed() && was_voter()
     }
 
-    /// Returns whether a record may change the current configuration.
+    /// Returns whether `record`, an update to the persistent state, may change the current configuration.
     pub(super) fn affects_configuration(&self, record: &Record<C>) -> bool {
         match record {
             Record::Term { .. } => false,
             Record::Entry(entry) => {
+                // Storing an entry discards all existing entries from its index onward. These may include the current
+                // configuration.
                 entry.voters.is_some() || entry.index <= self.configuration_index
             }
             Record::Snapshot(_) => true,
@@ -241,7 +250,8 @@ impl<C: Command> Raft<C> {
 
 /// Replication to non-voters: the learner and removed servers.
 impl<C: Command> Raft<C> {
-    /// Starts another catch-up round once the learner has all entries that existed at the start of the previous round.
+    /// Handles a reply from the server `from`. If that server is the learner and has completed its catch-up round,
+    /// records whether the round was fast enough and starts the next round.
     pub(super) fn record_learner_progress(&mut self, from: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         let Role::Leader(leader) = &mut self.role else {
@@ -262,16 +272,16 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Starts replicating the log to `id`, which has requested a pre-vote, so that `id` learns of its removal. Does
-    /// nothing if `id` is a voter or this server is not the leader.
+    /// Starts replicating the log to a removed server that has requested a pre-vote, so that it learns of its removal.
+    /// Does nothing if `id` is a voter or this server is not the leader.
     pub(super) fn notify_removed_server(&mut self, id: &NodeId) {
         let (now, last_index) = (self.now, self.log().last_index());
         if self.is_voter(id) {
             return;
         }
         if let Role::Leader(leader) = &mut self.role {
-            // The removed server's log may also hold a configuration that was never committed. Replicating up to
-            // `last_index` overwrites such a configuration with the leader's entries.
+            // The removed server's log may hold a configuration that was never committed. To overwrite it, replicate
+            // the whole log, not only the part up to the removal.
             let progress = || Progress {
                 removal_index: last_index,
                 ..Progress::new(last_index + 1, now)
@@ -291,8 +301,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Stops replicating to removed servers that are unresponsive or have stored the log up to their removal.
-    /// A server that has stored its removal receives a final message with the commit index.
+    /// Stops replicating to each removed server once it has stored its removal or has become unresponsive. A server
+    /// that has stored its removal gets one last message, which carries the commit index.
     pub(super) fn drop_removed_followers(&mut self) {
         for id in self.nonvoters() {
             let Role::Leader(leader) = &self.role else {

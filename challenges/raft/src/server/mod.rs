@@ -1,10 +1,13 @@
-//! The algorithm, without disk, network or clock: Figure 2 of the paper as a state machine.
+//! The Raft algorithm (Figure 2 of the Raft paper) as a state machine that uses no disk, network or clock.
 //!
-//! The inputs are [`step`](Raft::step) for messages, [`tick`](Raft::tick) for time, and [`propose`](Raft::propose),
-//! [`forward`](Raft::forward) and [`read`](Raft::read) for client requests. [`output`](Raft::output) returns the
-//! resulting actions. The *driver*, the code that performs the server's I/O, must follow one rule: **the records of an
-//! output are on disk before anything else in that output takes effect, and before the next output is taken.** A server
-//! therefore never sends an entry or a vote that it could forget in a crash.
+//! Pass messages to [`step`](Raft::step), and the current time to [`tick`](Raft::tick). Pass client requests to
+//! [`propose`](Raft::propose), [`forward`](Raft::forward) or [`read`](Raft::read). Then call [`output`](Raft::output)
+//! to get the resulting actions, together called an *output*. An output includes messages to send, and *records* (state
+//! changes) to write to disk.
+//!
+//! The *driver* is the code that performs the server's I/O. It must follow one rule: **make an output's records durable
+//! before acting on the rest of that output, and before taking the next output.** This rule ensures that a server never
+//! sends an entry or a vote that it could forget in a crash.
 //!
 //! This file holds the state and the driver's interface. Raft's rules are in submodules, by topic:
 //!
@@ -17,9 +20,9 @@
 //! | `heartbeat` | heartbeats while the disk is busy |
 //! | `snapshot` | log compaction (§7) |
 //! | `reads` | reads without log entries (§8) |
-//! | `membership` | membership changes (dissertation, chapter 4) |
+//! | `membership` | membership changes (Ongaro's dissertation, chapter 4) |
 //! | `quiet` | suspending the timers of an idle cluster |
-//! | `participant` | the interface to module `admission`, which handles lost disks |
+//! | `participant` | the interface to the `admission` module, which lets a server rejoin after disk loss |
 //! | `state` | the state reported for visualization |
 
 mod election;
@@ -60,18 +63,18 @@ pub struct Config {
     /// that long starts an election. The timeout should be several times the network latency, to avoid needless leader
     /// changes.
     pub election_timeout: Range<Duration>,
-    /// The interval between an idle leader's heartbeats, and between retries of an unacknowledged message. The interval
-    /// must be well below the election timeout.
+    /// The interval between heartbeats from an idle leader. Unacknowledged messages are retried at the same interval.
+    /// The interval must be well below the election timeout.
     pub heartbeat_interval: Duration,
     /// Maximum size of the commands in one message, in bytes. A single command that exceeds the limit is still sent.
     pub message_bytes_max: usize,
     /// Maximum number of unacknowledged entries in flight to each follower.
     pub pipeline_max: u64,
-    /// How long a server keeps sending heartbeats and heartbeat replies during a single disk write. A leader
-    /// whose write takes longer is replaced.
+    /// How long a server keeps sending heartbeats and heartbeat replies during a single disk write. If a leader's write
+    /// takes longer, the heartbeats stop, and the other servers elect a new leader.
     pub slow_write_limit: Duration,
-    /// True if snapshots refer to local files, which other servers cannot read. For a follower that needs the snapshot,
-    /// the driver must then provide the data in a form that can be sent. See [`Raft::snapshot_to_provide`].
+    /// True if snapshots refer to local files, which other servers cannot read. In that case, the driver must provide
+    /// the snapshot's data whenever a follower needs it. See [`Raft::snapshot_to_provide`].
     pub local_snapshots: bool,
 }
 
@@ -92,11 +95,11 @@ impl Default for Config {
 /// The actions that a server requests from its driver. The records must be durable before anything else takes effect.
 #[derive(Debug)]
 pub struct Output<C> {
-    /// Changes that must be on disk before anything else here takes effect.
+    /// State changes that must be on disk before the driver acts on the other fields.
     pub records: Vec<Record<C>>,
     /// Messages to other servers.
     pub messages: Vec<(NodeId, Packet<C>)>,
-    /// A snapshot from which to restore the state machine before it applies `committed`.
+    /// A snapshot to load into the state machine before the entries in `committed` are applied.
     pub snapshot: Option<Snapshot>,
     /// Newly committed entries for the state machine to apply, in order.
     pub committed: Vec<Entry<C>>,
@@ -120,14 +123,14 @@ impl<C> Default for Output<C> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotLeader(pub Option<NodeId>);
 
-/// A Raft server. Its fields are named as in Figure 2 of the paper.
+/// A Raft server. Fields that appear in Figure 2 of the Raft paper have the same names here.
 pub struct Raft<C> {
     id: NodeId,
-    /// The initial configuration, which applies until the log contains another.
+    /// The initial cluster configuration (the set of voters). It applies until the log contains a configuration entry.
     initial_voters: Voters,
-    /// The current configuration, which is the last one in the log.
+    /// The current cluster configuration, which is the latest configuration in the log.
     voters: Voters,
-    /// The index of the current configuration's entry, or 0 for the initial configuration.
+    /// The log index of the current configuration, or 0 for the initial configuration.
     configuration_index: Index,
     /// The other voters.
     peers: Vec<NodeId>,
@@ -136,7 +139,7 @@ pub struct Raft<C> {
     /// Time since the server started.
     now: Duration,
 
-    /// Persistent state on all servers; every change is also a record for the disk.
+    /// The state that survives a crash. Every change to it also adds a record to `output`.
     persistent: Persistent<C>,
 
     /// Index of the highest log entry known to be committed.
@@ -144,28 +147,30 @@ pub struct Raft<C> {
     /// Index of the highest log entry handed to the state machine.
     last_applied: Index,
     role: Role,
-    /// The leader of the current term, once a message from it has arrived.
+    /// The leader of the current term, or `None` if the leader is not yet known.
     leader_id: Option<NodeId>,
-    /// On a follower, the index up to which the log is known to be identical to the current leader's log.
+    /// On a follower, the log is known to match the current leader's log up to this index.
     matched_index: Index,
     /// Time of the last message from the leader.
     last_leader_contact_at: Option<Duration>,
     election_deadline: Duration,
     /// A partially received snapshot.
     incoming_snapshot: Option<IncomingSnapshot>,
-    /// A snapshot's last included index, and the snapshot data that the driver has provided for sending to followers.
+    /// The snapshot that the driver has provided for followers, as a pair of its last included index and its data.
     provided_snapshot: Option<(Index, Rc<str>)>,
 
     output: Output<C>,
-    /// Messages that may be sent while the last output is being written.
+    /// Messages that may be sent while the latest output's records are still being written.
     during_write_outbox: Vec<(NodeId, Packet<C>)>,
-    /// The sender and the round number of the last AppendEntries request whose reply is deferred until the next output.
+    /// The latest AppendEntries request whose reply must wait for the next disk write. The pair holds the request's
+    /// sender and its `round` field, which a reply must echo.
     delayed_reply: Option<(NodeId, u64)>,
-    /// Time of the last call of [`output`](Self::output).
+    /// Time of the latest call to [`output`](Self::output).
     last_output_at: Duration,
-    /// State that was durable before the last output was taken.
+    /// The state that is known to be on disk. This excludes the latest output's records, because their write may not
+    /// have finished.
     durable_state: DurableState,
-    /// State that is durable once the last output is written.
+    /// The state that will be on disk once the latest output's records have been written.
     pending_durable_state: DurableState,
 }
 
@@ -176,9 +181,9 @@ enum Role {
 }
 
 impl<C: Command> Raft<C> {
-    /// Creates a server from the state on its disk. `initial_voters` is the cluster's initial configuration. The voters
-    /// must be in the same order on every server, including servers that join later. `seed` must differ between
-    /// servers.
+    /// Creates a server from the state on its disk. `initial_voters` is the cluster's initial configuration. Every
+    /// server must list these voters in the same order, even a server that joins later. Each server needs a different
+    /// `seed`.
     pub fn new(
         id: NodeId,
         initial_voters: &[NodeId],
@@ -224,8 +229,8 @@ impl<C: Command> Raft<C> {
         raft
     }
 
-    /// Advances the clock to `now`, the time since the server started, and handles expired deadlines. Pass
-    /// any messages that have already arrived to [`step`](Self::step) first.
+    /// Advances the clock and handles expired deadlines. `now` is the time since the server started. Before you call
+    /// this method, pass all received messages to [`step`](Self::step).
     pub fn tick(&mut self, now: Duration) {
         self.advance_clock(now);
         self.drop_unused_snapshot_data();
@@ -238,7 +243,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Returns the time at which [`tick`](Self::tick) is due next if no other input arrives.
+    /// Returns the time at which the driver must next call [`tick`](Self::tick). Any other input may change this time.
     pub fn deadline(&self) -> Duration {
         match &self.role {
             Role::Leader(leader) => leader.deadline(&self.config),

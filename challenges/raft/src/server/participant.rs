@@ -1,5 +1,5 @@
-//! Connects a Raft server to [`Admission`], the filter that decides when a server with an empty disk may vote and
-//! acknowledge entries.
+//! Connects a Raft server to [`Admission`]. A server with an empty disk may have forgotten its earlier votes and
+//! entries. `Admission` filters the messages of such a server until the server can safely vote and acknowledge entries.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,7 +13,8 @@ use crate::message::{Command, Packet, Rpc, Term};
 impl<C: Command> Raft<C> {
     /// Creates the admission filter for a newly created server. See [`Admission::new`] for the arguments.
     pub fn admission(&self, stored_state: Option<AdmissionState>, seed: u64) -> Admission<Self> {
-        // The heartbeat interval is about the maximum network latency, so twice that interval is one round trip.
+        // The filter's retry interval should cover a round trip. The heartbeat interval is roughly the maximum one-way
+        // latency, so use twice that value.
         let interval = 2 * self.config.heartbeat_interval;
         let id = self.id.clone();
         Admission::new(self, id, &self.initial_voters, stored_state, seed, interval)
@@ -60,7 +61,8 @@ impl<C: Command> Participant for Raft<C> {
         }
     }
 
-    /// Returns a message that has no effect on its receiver. The message only transports admission data.
+    /// Returns a no-op message. `Admission` attaches its own data to the server's messages, and uses this message when
+    /// the server has nothing to send.
     fn carrier() -> Packet<C> {
         let rpc = Rpc::PreVoteReply {
             granted: false,

@@ -1,4 +1,4 @@
-//! The leader's replication state for each follower (Figure 2, "volatile state on leaders").
+//! The leader's replication state for each follower ("volatile state on leaders" in Figure 2 of the Raft paper).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -9,20 +9,20 @@ use super::Config;
 use super::reads::PendingRead;
 use crate::message::Index;
 
-/// Volatile state on leaders.
+/// The state that a server keeps only while it is the leader. None of this state is persisted.
 #[derive(Debug, Default)]
 pub(super) struct Leader {
-    /// The servers that receive the log: all other voters, the [`Learner`], and removed servers that have yet to learn
-    /// of their removal.
+    /// The servers to which the leader replicates its log. These are the other voters, the [`Learner`], and any removed
+    /// servers that do not know of their removal yet.
     pub(super) followers: BTreeMap<NodeId, Progress>,
     pub(super) learner: Option<Learner>,
     /// The number of the latest *round* of AppendEntries requests. The leader begins a new round to confirm its
     /// leadership for reads, and followers echo the number in their replies.
     pub(super) round: u64,
     pub(super) reads: VecDeque<PendingRead>,
-    /// Maps the index of each forwarded, uncommitted entry to the follower that forwarded it.
+    /// For each uncommitted entry that a follower forwarded to the leader, maps the entry's index to that follower.
     pub(super) forwarders: BTreeMap<Index, NodeId>,
-    /// The time of the last heartbeats that were sent during a disk write.
+    /// When the leader last sent heartbeats while it was waiting for a disk write.
     pub(super) last_heartbeat_at: Duration,
 }
 
@@ -31,7 +31,7 @@ pub(super) struct Leader {
 #[derive(Debug)]
 pub(super) struct Learner {
     pub(super) id: NodeId,
-    /// The index of the last entry when the current catch-up round began.
+    /// The index of the leader's last entry at the start of the current catch-up round.
     pub(super) round_end_index: Index,
     pub(super) round_started_at: Duration,
     /// True if the last catch-up round took less than an election timeout.
@@ -48,7 +48,8 @@ pub(super) struct Progress {
     /// True while the leader is searching for the last index at which the logs match. The leader then sends one request
     /// at a time.
     pub(super) is_probing: bool,
-    /// The last included index of the snapshot being sent, and the number of bytes that the follower has received.
+    /// The progress of the snapshot that is being sent. The first number is the last log index that the snapshot
+    /// covers, and the second is the number of bytes that the follower has received.
     pub(super) snapshot_transfer: (Index, usize),
     /// The send time of the last request. `None` makes the next request due immediately.
     pub(super) sent_at: Option<Duration>,
@@ -61,7 +62,8 @@ pub(super) struct Progress {
     /// True if the follower must be sent the new commit index, for example because an entry that it forwarded
     /// has been committed.
     pub(super) needs_commit_index: bool,
-    /// The index up to which a removed server must store the log to learn of its removal.
+    /// If the follower has been removed from the cluster, it must store the log up to this index to learn of its
+    /// removal.
     pub(super) removal_index: Index,
 }
 

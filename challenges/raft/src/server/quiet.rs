@@ -1,11 +1,12 @@
 //! Lets idle Raft groups suspend their timers.
 //!
-//! The *driver* is the code that performs a server's I/O. A driver that runs many groups may stop calling
-//! [`tick`](Raft::tick) and [`output`](Raft::output) for a group while all servers in the group are
-//! [quiet](Raft::is_quiet), that is, idle and in sync. Such a group sends no heartbeats and holds no elections.
-//! Suspension affects only timers, so it cannot violate safety. Before the driver ticks a server again, the driver must
-//! [resume](Raft::resume) the server, so that the elapsed time triggers neither an election nor the leader's
-//! resignation.
+//! The *driver* is the code that performs a server's I/O. A driver that runs many groups may *suspend* a group, by no
+//! longer calling [`tick`](Raft::tick) and [`output`](Raft::output) for it. This is allowed while all servers in the
+//! group are [quiet](Raft::is_quiet), that is, idle and in sync. A suspended group sends no heartbeats and holds no
+//! elections. Suspension affects only timers, so it cannot violate safety.
+//!
+//! The driver must [resume](Raft::resume) a server before ticking it again. Otherwise the elapsed time could make a
+//! follower start an election, or make the leader step down.
 
 use std::time::Duration;
 
@@ -13,8 +14,8 @@ use super::{Raft, Role};
 use crate::message::Command;
 
 impl<C: Command> Raft<C> {
-    /// Returns whether the server is idle: it has a leader, its whole log is committed, and it knows of no
-    /// difference between its log and the other logs.
+    /// Returns whether the server is idle and in sync. Such a server knows who the leader is, and has committed its
+    /// whole log. As far as it knows, the other servers have the same log.
     pub fn is_quiet(&self) -> bool {
         let last_index = self.log().last_index();
         let is_in_sync = match &self.role {
@@ -29,7 +30,7 @@ impl<C: Command> Raft<C> {
         is_in_sync && self.commit_index == last_index
     }
 
-    /// Resumes after a period without ticks. Resets the timers as if the server had just heard from its peers.
+    /// Resumes the server after a suspension. Resets its timers as if it had just heard from its peers.
     pub fn resume(&mut self, now: Duration) {
         self.advance_clock(now);
         self.reset_election_deadline();

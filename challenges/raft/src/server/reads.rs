@@ -1,18 +1,20 @@
-//! Linearizable reads without log entries: the read index (§8; dissertation, §6.4).
+//! Serves linearizable reads without adding entries to the log (Raft paper, §8; Ongaro's dissertation, §6.4).
 //!
-//! A leader may serve a read from its state machine under two conditions. First, the server was still the leader
-//! *after* the read arrived. Second, the server has applied everything that was committed before the read. The first
-//! condition holds once a majority has replied to a *round* of AppendEntries requests, and one round confirms all reads
-//! that arrived before it. For the second condition, the leader records a log index and waits until the log is applied
-//! up to that index.
+//! A leader may serve a read from its state machine under two conditions. First, it must confirm that it was still the
+//! leader *after* the read arrived. To do so, it sends a *round* of AppendEntries requests, one to each follower, and
+//! waits for a majority to reply. One round covers all reads that arrived before the round began. Second, the leader
+//! must have applied every entry that was committed before the read arrived. To ensure this, it assigns the read a
+//! *read index*, and waits until it has applied the log up to that index.
 //!
-//! The paper records `commit_index`. This implementation records the index of the last entry, because in a small
-//! cluster a follower may learn of a commit before the leader does (see `commit_with_leader`). Waiting for that entry
-//! costs no extra messages, since the entry is already being replicated.
+//! The dissertation uses the leader's `commit_index` as the read index. That is unsafe here, because in a small cluster
+//! a follower may learn of a commit before the leader does (see `commit_with_leader`). This implementation therefore
+//! uses the index of the leader's last entry. Waiting for that entry costs no extra messages, since the entry is
+//! already being replicated.
 //!
-//! A follower requests the index from its leader and reads from its own state machine. The request also confirms
-//! the leader's authority, because the follower had seen no later term when it sent the request. In a cluster of
-//! two or three, these two servers are a majority, so the leader needs no round.
+//! A follower can serve reads too. It requests the read index from the leader, and then reads from its own state
+//! machine. The request shows that the follower still recognized this leader after the read arrived, so the request
+//! counts toward the majority. In a cluster of two or three, the leader and this follower are a majority, so no round
+//! is needed.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -22,15 +24,16 @@ use glomers::NodeId;
 use super::{NotLeader, Raft, Role};
 use crate::message::{Command, Index, ReadId, Rpc};
 
-/// A read that is waiting at the leader until a majority confirms the leadership.
+/// A read that waits at the leader until a majority has confirmed the leadership and the read index is committed.
 #[derive(Debug)]
 pub(super) struct PendingRead {
     id: ReadId,
     /// The requesting follower, or `None` for a read from the leader's own client.
     from: Option<NodeId>,
-    /// Index up to which the log must be applied.
+    /// The read index.
     index: Index,
-    /// The round that a majority must answer; `None` before that round has begun.
+    /// The number of the round that a majority must acknowledge, or `None` until `begin_round_for_reads` assigns a
+    /// round.
     round: Option<u64>,
 }
 
@@ -67,8 +70,9 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Handles the leader's reply, which implies that everything up to `index` is committed. This server commits no
-    /// further than `matched_index`, because its log is known to match the leader's only that far.
+    /// Handles the leader's reply to a `ReadIndex` request. The reply implies that the leader's log is committed up to
+    /// `index`. This follower's log may differ from the leader's beyond `matched_index`, so the follower commits only
+    /// up to the smaller of the two indexes.
     pub(super) fn handle_read_index_reply(&mut self, id: ReadId, index: Index) {
         if !self.is_leader() {
             self.commit_to(index.min(self.matched_index));
@@ -76,10 +80,11 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Begins a confirmation round for the reads that arrived since the previous round. No round is needed if, for each
-    /// of those reads, the leader and the requesting follower are already a majority.
+    /// Begins a confirmation round for the reads that arrived since the previous round. A read needs no round if the
+    /// leader and the requesting follower already form a majority. If no read needs a round, none begins.
     pub(super) fn begin_round_for_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
+        // The leader counts toward the majority only if it is a voter.
         let (majority, own_confirmations) = (self.majority(), usize::from(self.is_member()));
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -96,7 +101,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Answers the reads that a majority has confirmed and whose index is committed.
+    /// Answers each pending read that meets two conditions: a majority has confirmed the leadership, and the read index
+    /// is committed.
     pub(super) fn release_confirmed_reads(&mut self) {
         let voters = Rc::clone(&self.voters);
         let (majority, own_confirmations) = (self.majority(), usize::from(self.is_member()));

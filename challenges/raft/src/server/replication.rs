@@ -1,18 +1,18 @@
-//! Log replication and commitment (§5.3, §5.4.2).
+//! Log replication and commitment (§5.3 and §5.4.2 of the Raft paper).
 //!
-//! The code follows the path of an entry. A client's command is appended to the leader's log, sent to the
-//! followers, stored by them, acknowledged, and committed.
+//! This file is organized in the order in which an entry is processed. A client's command is appended to the leader's
+//! log, sent to the followers, stored by them, acknowledged, and committed.
 //!
-//! Messages are created when the *driver*, the code that performs the server's I/O, takes the [`output`](Raft::output).
-//! Commands that arrived together are therefore batched into one message per follower.
+//! The *driver* is the code that performs the server's I/O. The leader creates its messages only when the driver calls
+//! [`output`](Raft::output). All commands since the previous call are therefore batched into one message per follower.
 //!
 //! Replication is pipelined: `next_index` advances as soon as entries are sent, and moves back when a follower reports
 //! a conflict. A lost message also shows up as a conflict, because the next message then leaves a gap in the follower's
-//! log. After a conflict the leader is *probing*: it sends one request at a time until it finds the last index at which
-//! the logs match.
+//! log. After a conflict, the leader starts *probing*: it sends one request at a time until it finds the last index at
+//! which the two logs match.
 //!
-//! The leader tracks that index for each follower in `match_index`. A follower tracks the same index for its own log in
-//! `self.matched_index`.
+//! The leader stores that index in each follower's `match_index`. A follower also tracks how far its own log matches
+//! the leader's log, in `self.matched_index`.
 
 use glomers::NodeId;
 
@@ -23,7 +23,7 @@ use crate::persistent::Record;
 
 /// Appending commands to the leader's log.
 impl<C: Command> Raft<C> {
-    /// Appends a client's command to the log.
+    /// Appends a client's command to the log, and returns the index of the new entry.
     ///
     /// # Errors
     ///
@@ -50,8 +50,9 @@ impl<C: Command> Raft<C> {
                 return;
             }
             let index = self.append_command(Some(command));
-            // In a cluster of two or three, the follower commits the entry on its own (see `commit_with_leader`).
-            // Otherwise remember the follower, so that it is notified as soon as the entry is committed.
+            // In a cluster of two or three servers, the follower commits the entry on its own (see
+            // `commit_with_leader`). Otherwise, remember which follower forwarded the entry, so that the leader can
+            // notify that follower as soon as the entry is committed.
             let follower_commits_locally = self.are_majority(&self.id, from);
             if !follower_commits_locally && let Role::Leader(leader) = &mut self.role {
                 leader.forwarders.insert(index, from.clone());
@@ -59,13 +60,13 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Appends an entry with `command`, or a no-op entry for `None`. Returns the entry's index.
+    /// Appends an entry that holds `command`, or a no-op entry if `command` is `None`. Returns the entry's index.
     pub(super) fn append_command(&mut self, command: Option<C>) -> Index {
         self.append_entry(command, None)
     }
 
-    /// Appends an entry of the current term, with a command, a new configuration or neither. Returns the entry's index.
-    /// A leader never removes or replaces entries (§5.3).
+    /// Appends an entry in the current term, and returns its index. The entry holds a command, a new configuration
+    /// (`voters`) or neither. A leader never removes or replaces entries (§5.3).
     pub(super) fn append_entry(&mut self, command: Option<C>, voters: Option<Voters>) -> Index {
         let (index, term) = (self.log().last_index() + 1, self.current_term());
         self.persist(Record::Entry(Entry {
@@ -81,7 +82,7 @@ impl<C: Command> Raft<C> {
 
 /// Sending entries from the leader.
 impl<C: Command> Raft<C> {
-    /// Sends each follower its missing entries (Figure 2, leaders rule 3), or a heartbeat if one is due (rule 1).
+    /// Sends each follower its missing entries, or a heartbeat if one is due (Figure 2, rules 3 and 1 for leaders).
     pub(super) fn replicate(&mut self) {
         self.begin_round_for_reads();
         for peer in self.peers.clone() {
@@ -110,6 +111,8 @@ impl<C: Command> Raft<C> {
             }
             return;
         }
+        // To serve reads, the leader confirms its leadership in numbered *rounds* of requests. Every follower must be
+        // sent a request in the current round.
         let (round, is_probing) = (leader.round, follower.is_probing);
         let is_due = is_resend_due || follower.needs_commit_index || follower.sent_round < round;
         let pipeline_end = follower.match_index + self.config.pipeline_max;
@@ -117,7 +120,7 @@ impl<C: Command> Raft<C> {
         let mut next_index = first_index;
         let mut is_first_message = true;
         loop {
-            // While probing, only the first message and its retries carry entries.
+            // While probing, only the first probe and its retries carry entries. Any other request is empty.
             let may_send = if is_probing {
                 is_resend_due
             } else {
@@ -129,7 +132,7 @@ impl<C: Command> Raft<C> {
             }
             let sent_count = self.send_entries(peer, next_index, may_send, round);
             if is_probing {
-                // The match point is not known yet, so `next_index` must not advance.
+                // It is not yet known how far the logs match, so `next_index` must not advance.
                 break;
             }
             next_index += sent_count;
@@ -140,7 +143,7 @@ impl<C: Command> Raft<C> {
         };
         let follower = leader.followers.get_mut(peer).expect("peers are followers");
         if is_due || next_index > first_index {
-            // A heartbeat between two probes does not postpone the next probe.
+            // While probing, an empty request leaves `sent_at` unchanged, so that it does not postpone the next probe.
             if !is_probing || is_resend_due {
                 follower.sent_at = Some(now);
             }
@@ -150,8 +153,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Sends one AppendEntries request, which carries entries starting at `next_index` if `with_entries` is true.
-    /// Returns the number of entries sent.
+    /// Sends one AppendEntries request, and returns the number of entries in it. If `with_entries` is true, the request
+    /// carries entries from `next_index` onward. Otherwise it is empty.
     pub(super) fn send_entries(
         &mut self,
         peer: &NodeId,
@@ -182,7 +185,7 @@ impl<C: Command> Raft<C> {
 
 /// Storing entries on a follower.
 impl<C: Command> Raft<C> {
-    /// Handles AppendEntries (Figure 2, receiver's rules 2 to 5).
+    /// Handles an AppendEntries request. The numbered comments are the receiver's rules 2 to 5 in Figure 2.
     pub(super) fn handle_append_entries(
         &mut self,
         prev_log_index: Index,
@@ -211,7 +214,8 @@ impl<C: Command> Raft<C> {
                 self.persist(Record::Entry(entry));
             }
         }
-        // Entries in this server's snapshot match too, because they are committed and so the leader has them.
+        // The entries in this server's snapshot also match the leader's log. They are committed, and a leader has every
+        // committed entry.
         let match_index = last_new_index.max(self.log().last_included_index());
         self.matched_index = self.matched_index.max(match_index);
         // 5. Adopt the leader's commit index, but only as far as the logs are known to match.
@@ -220,16 +224,19 @@ impl<C: Command> Raft<C> {
         Appended::Matched(match_index)
     }
 
-    /// Commits the entries that both the leader and this follower have, if the two form a majority (in a cluster of two
-    /// or three). The leader persisted each entry before sending it, and this follower is storing it now. An entry of
-    /// the current term therefore *is* committed, whether or not the leader has learned of the commit yet (§5.3,
-    /// §5.4.2). The follower can then reply to its client without another message from the leader.
+    /// Commits the entries that both the leader and this follower have, if these two servers form a majority. That is
+    /// the case in a cluster of two or three servers.
     ///
-    /// This method relies on `matched_index`, not on the length of the log. `matched_index` advances only on messages
-    /// of the current term, and the leader's log only grows during a term.
+    /// The leader persisted each entry before sending it, and this follower is storing it now. An entry of the current
+    /// term is therefore committed, even if the leader does not know it yet (§5.3, §5.4.2). The follower can then reply
+    /// to its client without waiting for another message from the leader.
     ///
-    /// As a consequence, the leader's own `commit_index` may lag behind what a follower's client has seen. Module
-    /// [`reads`](super::reads) takes this lag into account.
+    /// This method commits only up to `matched_index`, because the leader may lack this follower's later entries. The
+    /// leader still has every entry up to `matched_index`: that index advances only on messages of the current term,
+    /// and the leader's log only grows during a term.
+    ///
+    /// Because a follower can commit first, a client may see the result of an entry before the leader's `commit_index`
+    /// reaches that entry. The [`reads`](super::reads) module takes this lag into account.
     fn commit_with_leader(&mut self) {
         let leader_id = self.leader_id.as_ref();
         if leader_id.is_some_and(|leader| self.are_majority(leader, &self.id))
@@ -281,8 +288,8 @@ impl<C: Command> Raft<C> {
         Some(follower)
     }
 
-    /// Moves `next_index` back after a conflict (§5.3), past all entries of the conflicting term at once. The last
-    /// three parameters are the fields of [`Appended::Conflict`].
+    /// Moves `next_index` back after a conflict (§5.3). Skips all entries of the conflicting term in one step.
+    /// `prev_log_index`, `conflict_term` and `conflict_index` come from [`Appended::Conflict`].
     fn rewind_next_index(
         &mut self,
         from: &NodeId,
@@ -298,8 +305,8 @@ impl<C: Command> Raft<C> {
         let Some(follower) = leader.followers.get_mut(from) else {
             return;
         };
-        // A conflict at the follower's last acknowledged entry means that the follower may have lost its disk, so reset
-        // `match_index`. The conflict may instead be a late reply to an old request, but the reset is safe in that case
+        // If the follower rejects the last entry that it had acknowledged, its disk may have been lost, so reset
+        // `match_index`. The rejection could also be a late reply to an old request, but the reset is safe in that case
         // too.
         if prev_log_index == follower.match_index && prev_log_index + 1 == follower.next_index {
             follower.match_index = 0;
@@ -317,7 +324,7 @@ impl<C: Command> Raft<C> {
         follower.sent_at = None;
     }
 
-    /// Advances the commit index (Figure 2, leaders rule 4). Once a majority has stored an entry **of the current
+    /// Advances the commit index (Figure 2, rule 4 for leaders). Once a majority has stored an entry **of the current
     /// term**, that entry and all earlier entries are committed. Entries of earlier terms are never committed by
     /// counting replicas (Figure 8).
     fn advance_commit_index(&mut self) {
@@ -343,8 +350,8 @@ impl<C: Command> Raft<C> {
             return;
         };
         if changes_configuration {
-            // If the configuration removes this leader, the leader steps down before its next heartbeat. Announce the
-            // commit now.
+            // The new configuration may exclude this leader, which then steps down before its next heartbeat. So tell
+            // the followers about the commit now.
             for follower in leader.followers.values_mut() {
                 follower.needs_commit_index = true;
             }

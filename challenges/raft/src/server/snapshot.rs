@@ -1,9 +1,11 @@
-//! Log compaction (§7). Each server takes its own snapshots. If a follower needs entries that the leader has discarded,
-//! the leader sends its snapshot in chunks (Figure 13).
+//! Log compaction (§7 of the Raft paper). Each server takes its own snapshots. If a follower needs entries that the
+//! leader has discarded, the leader sends its snapshot in chunks (Figure 13).
 //!
-//! The *driver* is the code that performs the server's I/O. It repeatedly takes the server's *output*, and writes the
-//! output's records to disk. A *local* snapshot refers to files that other servers cannot read, so the driver must
-//! *provide* its data in a form that can be sent.
+//! The *driver* is the code that performs the server's I/O. It repeatedly fetches the server's *output*, a batch of
+//! pending work that includes the records to write to disk.
+//!
+//! A *local* snapshot refers to files that other servers cannot read. Before the leader can send such a snapshot, the
+//! driver must *provide* the snapshot's contents as text.
 
 use std::rc::Rc;
 
@@ -14,9 +16,9 @@ use super::{Raft, Role};
 use crate::message::{Command, Index, Rpc, Snapshot, Term, Voters};
 use crate::persistent::Record;
 
-/// The maximum number of entries that a leader keeps for a lagging follower. Without a limit, a follower that
-/// cannot keep up with the writes would make the log grow forever. This value allows a snapshot transfer of 50 s at
-/// 5,000 writes per second.
+/// The maximum number of entries that a leader keeps for a lagging follower. Without a limit, a follower that cannot
+/// keep up with the writes would make the log grow forever. At 5,000 writes per second, this limit gives a snapshot
+/// transfer 50 s to finish.
 const MAX_KEPT_ENTRIES: usize = 250_000;
 
 /// A partially received snapshot.
@@ -28,14 +30,14 @@ pub(super) struct IncomingSnapshot {
 
 impl<C: Command> Raft<C> {
     /// Replaces all entries up to `last_included_index` with a snapshot of the state machine. The driver calls this
-    /// between two outputs, once the log has grown too large.
+    /// method when the log has grown too large, after it has processed one output and before it fetches the next.
     ///
-    /// Returns the records of the whole persistent state, which must replace the contents of the disk before the next
-    /// output is taken. That state includes any records that have not been output yet. Those records are removed from
-    /// the next output, so that nothing is written twice.
+    /// Returns the whole persistent state as a list of records. The driver must replace the contents of the disk with
+    /// these records before it fetches the next output. The list already covers any records that were waiting in that
+    /// output, so this method removes them from the output. Otherwise they would be written twice.
     ///
-    /// An existing snapshot at the same index is replaced, because the new data may refer to different local files
-    /// ([`Config::local_snapshots`](super::Config)).
+    /// If a snapshot with the same index already exists, it is still replaced, because `data` may refer to different
+    /// local files (see [`Config::local_snapshots`](super::Config)).
     ///
     /// # Panics
     ///
@@ -76,12 +78,14 @@ impl<C: Command> Raft<C> {
             let followers = leader.followers.values_mut();
             let waiting_followers =
                 followers.filter(|follower| follower.next_index <= snapshot_index);
+            // Clearing `sent_at` makes the next request to the follower due immediately.
             waiting_followers.for_each(|follower| follower.sent_at = None);
         }
     }
 
-    /// Returns whether a responsive follower is waiting for the snapshot. Taking another snapshot restarts
-    /// the transfer.
+    /// Returns whether a responsive follower is waiting for the snapshot. A follower is *responsive* if it has replied
+    /// within the maximum election timeout. If this method returns true, taking another snapshot would restart the
+    /// transfer to that follower.
     pub fn is_sending_snapshot(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -94,10 +98,12 @@ impl<C: Command> Raft<C> {
         })
     }
 
-    /// Returns whether a responsive follower has not been sent all applied entries yet. If so, the driver should
-    /// postpone [`compact`](Self::compact). A new snapshot would restart the follower's transfer or require another
-    /// one, so under steady writes the follower would never catch up. To bound the log, this method returns false once
-    /// the log has `MAX_KEPT_ENTRIES` entries.
+    /// Returns whether the leader still has to send some applied entries to a responsive follower. If so, the driver
+    /// should postpone [`compact`](Self::compact). Compaction would discard those entries, so the follower would have
+    /// to start receiving a new snapshot. Under steady writes, this would happen again and again, and the follower
+    /// would never catch up.
+    ///
+    /// To bound the log, this method always returns false once the log has `MAX_KEPT_ENTRIES` entries.
     pub fn has_lagging_follower(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
@@ -143,7 +149,8 @@ impl<C: Command> Raft<C> {
         let is_boundary = data
             .as_ref()
             .is_none_or(|data| data.is_char_boundary(received_bytes));
-        // Chunks of an older snapshot do not count toward this one.
+        // Resume the transfer only if the follower has been receiving this same snapshot, and only at a character
+        // boundary. Otherwise, start from the beginning.
         let offset = if transfer_index == snapshot.last_included_index && is_boundary {
             received_bytes
         } else {
@@ -168,8 +175,8 @@ impl<C: Command> Raft<C> {
         self.send(peer, request);
     }
 
-    /// Handles InstallSnapshot (Figure 13, receiver's rules 2 to 8). Returns how many bytes of the snapshot have
-    /// arrived, and whether this server's state now includes the snapshot.
+    /// Handles an `InstallSnapshot` request (Figure 13, receiver's rules 2 to 8). Returns `(received, installed)`: the
+    /// number of snapshot bytes received so far, and whether this server's state now includes the snapshot.
     pub(super) fn handle_install_snapshot(
         &mut self,
         last_included: (Index, Term),
@@ -246,6 +253,7 @@ impl<C: Command> Raft<C> {
 
 /// Returns the end offset of a chunk of about `max_bytes` bytes. The offset is always on a character boundary.
 fn chunk_end(data: &str, offset: usize, max_bytes: usize) -> usize {
+    // A UTF-8 character takes up to 4 bytes, so a smaller limit could produce an empty chunk.
     let mut end = (offset + max_bytes.max(4)).min(data.len());
     while !data.is_char_boundary(end) {
         end -= 1;

@@ -5,8 +5,8 @@ use serde::Serialize;
 use super::{Raft, Role};
 use crate::message::{Command, Entry, Index, Term};
 
-/// The maximum number of reported entries. Only the tail of the log is reported, because that is the part worth
-/// comparing between servers.
+/// The maximum number of log entries to report. A server reports only the tail of its log, because that is the part
+/// worth comparing between servers.
 const MAX_DISPLAYED_ENTRIES: usize = 16;
 
 /// A server's role, term and log tail, for visualization.
@@ -17,7 +17,7 @@ pub struct ShownState {
     #[serde(skip_serializing_if = "Option::is_none")]
     voted_for: Option<String>,
     log: Vec<DisplayEntry>,
-    /// Number of entries before the first one in `log`.
+    /// The number of older entries that are omitted from `log`.
     before: Index,
     /// The commit index.
     committed: Index,

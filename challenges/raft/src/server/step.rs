@@ -1,8 +1,8 @@
-//! Dispatches messages by term and type (§5.1; Figure 2, "rules for all servers").
+//! Dispatches messages by term and type. See §5.1 of the Raft paper, and "Rules for Servers" in its Figure 2.
 //!
-//! Raft's central rule is applied before a message is dispatched: a higher term makes the receiver a follower in that
-//! term, and a message with a lower term is rejected. The handlers in the other modules therefore see only messages of
-//! the current term. The one exception is a forwarded client command, which is not tied to a term.
+//! The term of each message is checked first. If it is higher than the receiver's term, the receiver adopts it and
+//! becomes a follower. If it is lower, the message is rejected. The handlers in the other modules therefore see only
+//! messages from the current term. The one exception is a forwarded client command, which is accepted from any term.
 
 use std::time::Duration;
 
@@ -12,11 +12,10 @@ use super::Raft;
 use crate::message::{Appended, Command, Packet, Rpc};
 
 impl<C: Command> Raft<C> {
-    /// Handles a message that arrived from another server at `now`, the time since this server
-    /// started.
+    /// Handles a message from another server. `now` is the arrival time, measured from the start of this server.
     pub fn step(&mut self, now: Duration, from: &NodeId, packet: Packet<C>) {
         self.advance_clock(now);
-        // Rules for all servers (§5.1): convert to follower on seeing a higher term.
+        // Any server that sees a higher term becomes a follower (§5.1).
         if packet.term > self.current_term() {
             self.become_follower(packet.term);
         }
@@ -87,11 +86,11 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Rejects a message from an earlier term, or accepts it if it only forwards commands. A rejection carries the
-    /// current term, so the sender learns that its own term is over.
+    /// Rejects a message from an earlier term. The rejection carries the current term, so the sender learns that its
+    /// own term is over. As an exception, `Propose` (forwarded client commands) is accepted.
     ///
-    /// The sender may have been reelected in the meantime, and would then mistake the rejection for a reply in its new
-    /// term. A rejection must therefore not acknowledge any entry or confirm any read.
+    /// The sender may be reelected before the rejection arrives. It would then treat the rejection as a reply to a
+    /// request from its new term. A rejection must therefore not acknowledge any entry or confirm any read.
     fn reject_stale_term(&mut self, from: &NodeId, rpc: Rpc<C>) {
         match rpc {
             Rpc::PreVote { .. } => {
@@ -108,9 +107,9 @@ impl<C: Command> Raft<C> {
                     term: None,
                     index: prev_log_index,
                 };
-                // A leader confirms reads with the round numbers that its followers echo. Rounds restart in each term,
-                // so echoing this request's round could wrongly confirm reads of a later term. Round 0 confirms
-                // nothing.
+                // To confirm its leadership before a read, a leader starts a numbered round, and waits for a quorum to
+                // echo that number. The numbers restart in each term, so echoing the number in this stale request could
+                // wrongly confirm a read in a later term. Reply with round 0, which confirms nothing.
                 self.send(from, Rpc::AppendEntriesReply { outcome, round: 0 });
             }
             Rpc::InstallSnapshot {

@@ -1,9 +1,11 @@
-//! Scripted tests of servers with empty disks, at cluster bootstrap and after a disk loss. `safety.rs` tests disk loss
-//! under random schedules.
+//! Scripted tests of servers that start with an empty disk, either because the cluster is new or because a disk was
+//! lost. `safety.rs` has the randomized tests of disk loss.
 //!
-//! A server with an empty disk must be *admitted* before it may vote or acknowledge entries. The *founders*, which
-//! bootstrap a new cluster, admit each other during the first pre-vote. In these tests, `sim.run(ms, servers)` runs the
-//! cluster for `ms` milliseconds, during which only `servers` can reach each other. Server 0 has the ID `n1`.
+//! A server with an empty disk must be *admitted* before it may vote or acknowledge entries. The servers that bootstrap
+//! a new cluster are its *founders*. They admit each other during the first pre-vote.
+//!
+//! In these tests, `sim.run(ms, servers)` runs the cluster for `ms` milliseconds, during which only `servers` can reach
+//! each other. Server indices start at 0, but IDs start at `n1`.
 
 use raft::{Config, Note, Rpc};
 
@@ -57,8 +59,8 @@ fn remaining_server_joins_after_quorum_bootstrap() {
     }
 }
 
-/// Server 2 receives only the first pre-vote, so it is a founder but does not learn that. Server 0 is then cut off.
-/// Servers 1 and 2 can elect a leader only if server 2 is admitted.
+/// Server 2 receives pre-vote requests but no other messages. It thus becomes a founder without knowing it. The leader,
+/// server 0, is then cut off. Servers 1 and 2 can elect a new leader only if server 2 gets admitted.
 #[test]
 fn founder_is_admitted_despite_missing_the_first_election() {
     let mut sim = TimedCluster::new(3, Config::default());
@@ -105,7 +107,8 @@ fn election_waits_for_the_only_up_to_date_server() {
     sim.assert_applied(THREE_SERVERS, &["a", "b"]);
 }
 
-/// The leader fails after server 1 has been admitted with a new disk, but before server 1 has received any entry.
+/// Server 1 loses its disk and is readmitted. The leader is then cut off before server 1 has received any entries.
+/// Server 1 must not vote for server 2, which lacks the committed command `b`.
 #[test]
 fn readmitted_server_does_not_vote_for_a_stale_candidate() {
     let mut sim = started_cluster(THREE_SERVERS);
@@ -117,8 +120,8 @@ fn readmitted_server_does_not_vote_for_a_stale_candidate() {
         _ => true,
     });
     assert!(sim.is_admitted(1));
-    // A readmitted server votes only for logs that contain the entries that it may have lost. That limit must survive a
-    // restart.
+    // Server 1 may now vote only for a candidate that has all the entries from the lost disk. This restriction must
+    // survive a restart.
     sim.cluster.crash(1, true);
     sim.cluster.start(1);
     sim.run(5000, &[1, 2]);
@@ -139,8 +142,9 @@ fn five_server_cluster_repairs_a_lost_disk_with_one_server_down() {
     sim.assert_applied(&[1, 2, 3], &["a", "b"]);
 }
 
-/// Server 1 votes for server 4 (`n5`) in term 2 and then loses its disk. Server 4 needs one more vote. If server 1 now
-/// helped the leader of term 1 to commit `b`, server 4 could still win without `b`. So `b` must never be committed.
+/// Server 1 votes for server 4 (`n5`) in term 2, and then loses its disk. Server 4 needs only one more vote, and its
+/// request to server 3 is delayed. Meanwhile server 0, the leader of term 1, tries to commit `b`. Server 1 must not
+/// acknowledge `b`, because server 4 can still win the election and would then overwrite `b`.
 #[test]
 fn forgotten_vote_still_fences_the_old_leader() {
     let mut sim = started_cluster(FIVE_SERVERS);
@@ -187,7 +191,8 @@ fn two_empty_servers_recover_from_the_surviving_server() {
     sim.assert_applied(THREE_SERVERS, &["a"]);
 }
 
-/// Server 2 has been cut off since the first start, so it is empty too.
+/// Server 2 has been cut off from the beginning, so its disk is still empty. When server 1 loses its disk, the two
+/// empty servers form a quorum.
 #[test]
 fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
     for contacts_leader in [false, true] {
@@ -209,7 +214,8 @@ fn isolated_and_replaced_servers_do_not_bootstrap_a_second_cluster() {
     }
 }
 
-/// Two empty servers are a quorum, but they start two seconds apart, so they may not bootstrap without the third.
+/// Servers 0 and 1 are empty and form a quorum. But they start two seconds apart, so they must not bootstrap without
+/// server 2. They may do so after they restart at the same time.
 #[test]
 fn staggered_quorum_warns_and_bootstraps_after_simultaneous_restart() {
     let mut sim = TimedCluster::new(3, Config::default());
@@ -227,7 +233,7 @@ fn staggered_quorum_warns_and_bootstraps_after_simultaneous_restart() {
     assert!(sim.leader().is_some());
 }
 
-/// The three empty servers start two seconds apart.
+/// The three empty servers start one after another, at intervals of two seconds.
 #[test]
 fn staggered_servers_bootstrap_once_all_have_responded() {
     let mut sim = TimedCluster::new(3, Config::default());

@@ -1,5 +1,5 @@
-//! Tests of the write-ahead log under torn writes, corruption and power loss. The log consists of *frames*, each of
-//! which holds the records of one write and their checksum.
+//! Tests of the write-ahead log under torn writes, corruption and power loss. The log consists of *frames*. Each frame
+//! holds a checksum and the records of one write.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -56,7 +56,7 @@ fn write_log(disks: &Disks) {
         .expect("an empty disk")
         .wal;
     for record in [vote(2), entry(1, 2), entry(2, 2), entry(3, 2)] {
-        block_on(wal.write(vec![record])).expect("memory can be written");
+        block_on(wal.write(vec![record])).expect("an in-memory write succeeds");
     }
 }
 
@@ -64,6 +64,7 @@ fn reopen(disks: &Disks) -> Result<Recovered<Op>, Error> {
     recover(disks.open("n1", &mut ChaCha8Rng::seed_from_u64(0)))
 }
 
+/// The boot number counts how many times the server has started. `remark` is a warning from recovery, if there is one.
 #[test]
 fn written_records_are_recovered_with_the_next_boot_number() {
     let disks = Disks::default();
@@ -85,7 +86,7 @@ fn torn_last_frame_is_truncated_and_reported() {
     let intact_disks = Disks::default();
     write_log(&intact_disks);
     let mut frame_offsets = Vec::new();
-    // These calls of `damage` only read the bytes.
+    // `damage` gives access to a disk's bytes. The next two calls only read them.
     intact_disks.damage("n1", |bytes| frame_offsets.extend(frame_starts(bytes)));
     let last_frame_start = *frame_offsets.last().expect("there are frames");
     let mut length = 0;
@@ -94,7 +95,7 @@ fn torn_last_frame_is_truncated_and_reported() {
         let disks = Disks::default();
         write_log(&disks);
         disks.damage("n1", |bytes| bytes.truncate(torn_at));
-        let recovered = reopen(&disks).expect("a torn end is not damage");
+        let recovered = reopen(&disks).expect("a torn write is recoverable");
         assert_eq!(recovered.persistent.log.last_index(), 2);
         let warning = recovered.remark.expect("recovery reports the truncation");
         assert!(
@@ -104,7 +105,7 @@ fn torn_last_frame_is_truncated_and_reported() {
 
         // Records that are appended after this recovery must survive the next crash.
         let mut wal = recovered.wal;
-        block_on(wal.write(vec![entry(3, 3)])).expect("memory can be written");
+        block_on(wal.write(vec![entry(3, 3)])).expect("an in-memory write succeeds");
         let recovered = reopen(&disks).expect("an undamaged disk");
         assert_eq!(recovered.persistent.log.last_term(), 3);
         assert_eq!(recovered.remark, None);
@@ -116,14 +117,14 @@ fn corruption_before_the_last_frame_is_rejected() {
     let mut frame_offsets = Vec::new();
     let intact_disks = Disks::default();
     write_log(&intact_disks);
-    // This call of `damage` only reads the bytes.
+    // `damage` gives access to a disk's bytes. This call only reads them.
     intact_disks.damage("n1", |bytes| frame_offsets.extend(frame_starts(bytes)));
     let last_frame_start = *frame_offsets.last().expect("there are frames");
     for offset in 0..last_frame_start {
         let disks = Disks::default();
         write_log(&disks);
         disks.damage("n1", |bytes| bytes[offset] ^= 0x10);
-        let error = reopen(&disks).err().expect("damage is refused");
+        let error = reopen(&disks).err().expect("corruption is rejected");
         let frame_start = frame_offsets
             .iter()
             .rev()
@@ -150,8 +151,8 @@ fn frame_from_another_program_is_rejected() {
         command: Some(ForeignCommand("x".into())),
         voters: None,
     });
-    block_on(wal.write(vec![record])).expect("memory can be written");
-    let error = reopen(&disks).err().expect("it is refused");
+    block_on(wal.write(vec![record])).expect("an in-memory write succeeds");
+    let error = reopen(&disks).err().expect("the frame is rejected");
     assert!(error.text.contains("unknown contents"), "{error}");
 }
 
@@ -164,7 +165,7 @@ impl Command for ForeignCommand {
     }
 }
 
-/// A power loss between a write and its sync keeps the synced bytes and a prefix of the unsynced bytes.
+/// If the power fails between a write and its sync, the disk keeps the synced bytes and a prefix of the unsynced bytes.
 #[test]
 fn power_loss_loses_only_unsynced_bytes() {
     let (mut kept_count, mut lost_count) = (0, 0);
@@ -182,13 +183,13 @@ fn power_loss_loses_only_unsynced_bytes() {
                 .wal;
             wal.write(vec![vote(1), entry(1, 1)])
                 .await
-                .expect("memory can be written");
+                .expect("an in-memory write succeeds");
             // The sync takes five milliseconds; the power fails after three.
             let unsynced_write = wal.write(vec![entry(2, 1)]);
             let outcome = tokio::time::timeout(Duration::from_millis(3), unsynced_write).await;
-            assert!(outcome.is_err(), "the sync was not finished");
+            assert!(outcome.is_err(), "the sync finished too early");
         });
-        let recovered = recover(disks.open("n1", &mut rng)).expect("a torn end is not damage");
+        let recovered = recover(disks.open("n1", &mut rng)).expect("a torn write is recoverable");
         assert_eq!(recovered.persistent.current_term, 1);
         match recovered.persistent.log.last_index() {
             1 => lost_count += 1,
@@ -212,22 +213,22 @@ fn log_accepts_appends_after_rewrite_from_snapshot() {
         data: Rc::from("state"),
     }));
     let records = recovered.persistent.records();
-    block_on(recovered.wal.rewrite(records.clone())).expect("memory can be written");
-    block_on(recovered.wal.write(vec![entry(4, 2)])).expect("memory can be written");
+    block_on(recovered.wal.rewrite(records.clone())).expect("an in-memory write succeeds");
+    block_on(recovered.wal.write(vec![entry(4, 2)])).expect("an in-memory write succeeds");
     let reloaded = reopen(&disks).expect("an undamaged disk").persistent;
     assert_eq!(reloaded.records(), [records, vec![entry(4, 2)]].concat());
     assert_eq!(reloaded.log.last_included_index(), 2);
 }
 
-/// A snapshot is stored by rewriting the log as a single frame. Although that frame is the last one, damage to it
-/// cannot be a torn write, because a rewrite is atomic.
+/// A snapshot is stored by rewriting the log as a single frame. Damage to the last frame normally counts as a torn
+/// write. A rewrite is atomic, however, so damage to this frame must be corruption.
 #[test]
 fn corrupt_snapshot_in_the_last_frame_is_rejected() {
     let disks = Disks::default();
     let mut wal = reopen(&disks).expect("an empty disk").wal;
-    block_on(wal.rewrite(vec![vote(2)])).expect("memory can be written");
+    block_on(wal.rewrite(vec![vote(2)])).expect("an in-memory write succeeds");
     disks.damage("n1", |bytes| bytes[20] ^= 1);
-    let error = reopen(&disks).err().expect("damage is refused");
+    let error = reopen(&disks).err().expect("corruption is rejected");
     assert!(error.text.contains("in a frame that was synced"), "{error}");
 }
 
@@ -269,6 +270,7 @@ fn frame_starts(bytes: &[u8]) -> Vec<usize> {
         .collect()
 }
 
+/// Besides its records, the log can store an application's settings, such as the number of shards.
 #[test]
 fn settings_survive_later_writes_and_a_rewrite() {
     let disks = Disks::default();
@@ -283,11 +285,11 @@ fn settings_survive_later_writes_and_a_rewrite() {
     let mut wal = reopen(&disks).expect("an undamaged disk").wal;
     wal.store_settings("eight shards".into());
     for term in [3, 4] {
-        block_on(wal.write(vec![vote(term)])).expect("memory can be written");
+        block_on(wal.write(vec![vote(term)])).expect("an in-memory write succeeds");
     }
     assert_eq!(stored_settings(), Some("eight shards".into()));
 
     let mut wal = reopen(&disks).expect("an undamaged disk").wal;
-    block_on(wal.rewrite(vec![vote(4)])).expect("memory can be written");
+    block_on(wal.rewrite(vec![vote(4)])).expect("an in-memory write succeeds");
     assert_eq!(stored_settings(), Some("eight shards".into()));
 }

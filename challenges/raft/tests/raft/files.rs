@@ -1,5 +1,8 @@
-//! Tests of the log in a real directory: the synced length, crashes during a rewrite, and locking. The *synced length*
-//! is the number of bytes of `raft.log` that are known to be durable. It is stored in the file `raft.synced`.
+//! Tests the write-ahead log on a real file system. The tests cover corruption, crashes and locking.
+//!
+//! The log is stored in the file `raft.log`. A second file, `raft.synced`, stores the *synced length*: the number of
+//! bytes of the log that are known to be durable. When a server takes a snapshot, it replaces the whole log. This is
+//! called a *rewrite*.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -19,7 +22,8 @@ impl TestDir {
         Self(tempfile::tempdir().expect("a temporary directory"))
     }
 
-    /// Creates a log that has been rewritten, as for a snapshot, and contains only the record `2`.
+    /// Creates a directory whose log has been rewritten, as if the server had taken a snapshot. The log contains only
+    /// the record `2`.
     fn with_snapshot() -> Self {
         let dir = Self::new();
         let (mut wal, _) = dir.recover().expect("a new directory");
@@ -47,8 +51,8 @@ impl TestDir {
         Ok((wal, records))
     }
 
-    /// Asserts that recovery rejects a bit flip in any byte of the log, and a truncation to any length of at least
-    /// `min_length` bytes.
+    /// Asserts that recovery rejects every damaged version of the log. Each version either has a bit flipped in one
+    /// byte, or is truncated. The shortest truncated version has `min_length` bytes.
     fn assert_corruption_is_rejected(&self, min_length: usize) {
         let log = self.read("raft.log");
         let truncations = (min_length..log.len()).map(|length| log[..length].to_vec());
@@ -72,7 +76,7 @@ fn damaged_snapshot_is_not_mistaken_for_a_torn_write() {
 }
 
 /// Without `raft.synced`, a log that was truncated to zero bytes is indistinguishable from a new log. The test
-/// therefore keeps at least one byte.
+/// therefore skips that case.
 #[test]
 fn damaged_snapshot_is_rejected_even_without_a_synced_length() {
     let dir = TestDir::with_snapshot();
@@ -81,8 +85,8 @@ fn damaged_snapshot_is_rejected_even_without_a_synced_length() {
     assert!(!dir.path("raft.synced").exists());
 }
 
-/// If the power fails during a sync, `raft.synced` keeps its old value. The log may then end with any prefix of the
-/// frame (the bytes of one write), possibly followed by zeros.
+/// If the power fails during a sync, `raft.synced` keeps its old value. Each write appends one *frame* to the log.
+/// After the failure, the log may end with any prefix of the unsynced frame, possibly followed by zeros.
 #[test]
 fn torn_unsynced_frame_is_dropped() {
     for (dir, synced_records) in [
@@ -109,8 +113,8 @@ fn torn_unsynced_frame_is_dropped() {
 }
 
 /// A rewrite creates `raft.new` and renames it to `raft.log`. The test makes the rename fail, which leaves the same
-/// files as a crash just before the rename. Both the old and the new log must be recoverable with the resulting
-/// `raft.synced`.
+/// files as a crash just before the rename. The `raft.synced` file from that moment must work with both logs: recovery
+/// must accept the old log as well as the new log.
 #[test]
 fn log_is_recoverable_after_a_crash_during_rewrite() {
     let old_records = vec![1; 10];

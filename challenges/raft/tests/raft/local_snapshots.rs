@@ -1,12 +1,12 @@
-//! Tests of *local* snapshots, which refer to files that other servers cannot read. Before such a snapshot can be sent,
-//! the code that runs the server must *provide* its data in a portable form.
+//! Tests of *local* snapshots. Such a snapshot holds only references to files on its own server, so other servers
+//! cannot use it. Before Raft can send the snapshot, the application must *provide* the actual data.
 
 use std::time::Duration;
 
 use crate::cluster::{Cluster, Op};
 use raft::Config;
 
-/// Time between two ticks. Less than a heartbeat interval.
+/// How far the servers' clocks advance in one tick. This is less than the heartbeat interval.
 const TICK: Duration = Duration::from_millis(50);
 
 /// Returns a three-server cluster that uses local snapshots and sends them in chunks of a few bytes.
@@ -16,10 +16,11 @@ fn cluster() -> Cluster {
         local_snapshots: true,
         ..Config::default()
     };
+    // All three servers are voters, and the seed is 1.
     Cluster::new(3, 3, config, 1)
 }
 
-/// Ticks all servers until `duration` has elapsed, and delivers all messages.
+/// Runs the cluster for `duration`, one tick at a time. Delivers all messages after each tick.
 fn run(cluster: &mut Cluster, duration: Duration) {
     for _ in 0..duration.as_millis() / TICK.as_millis() {
         for i in 0..3 {
@@ -44,8 +45,8 @@ fn leader(cluster: &Cluster) -> usize {
     (0..3).find(is_leader).expect("there is a leader")
 }
 
-/// Returns a cluster, the index of its leader, and the index of a crashed follower. The leader has compacted the
-/// entries that the follower is missing.
+/// Returns a cluster, the index of its leader, and the index of a crashed follower. The follower is missing entries
+/// that the leader has since replaced with a snapshot.
 fn cluster_with_lagging_follower() -> (Cluster, usize, usize) {
     let mut cluster = cluster();
     run(&mut cluster, Duration::from_secs(2));
@@ -72,7 +73,8 @@ fn restarted_follower_receives_the_provided_snapshot_data() {
     assert_eq!(cluster.servers[follower].state.len(), 10);
     let received = cluster.raft(follower).persistent().snapshot.clone();
     let data = received.expect("it has received the snapshot").data;
-    // The provided data is a plain JSON array. The leader's local snapshot has a prefix before the array.
+    // The test cluster stores a local snapshot as a prefix followed by a JSON array, and provides only the array. Data
+    // without the prefix must therefore be the provided data.
     assert!(data.starts_with('['), "{data}");
     assert!(!cluster.raft(leader).is_sending_snapshot());
 }

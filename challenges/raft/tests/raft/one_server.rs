@@ -1,4 +1,5 @@
-//! Tests of timing rules and individual messages. Each test runs one server and simulates its peers.
+//! Tests of timing rules and individual messages. Each test runs one Raft server and supplies the messages of its
+//! peers.
 
 use std::time::Duration;
 
@@ -31,19 +32,19 @@ impl Server {
         Self { raft, now }
     }
 
-    /// Starts a follower that has durably stored entry 1 from `n1`, the leader of term 1, and acknowledged it.
+    /// Starts a follower that has durably stored and acknowledged entry 1. Its leader in term 1 is `n1`.
     fn follower_with_durable_entry() -> Self {
         let mut server = Self::follower(0);
         server.receive("n1", 1, append_request(0, vec![entry(1)]));
         server.raft.output();
-        // The server's records are written after each call of `output`. A second call implies that the first write is
-        // durable.
+        // Each call of `output` starts a disk write and tells the server that the previous write is durable. This
+        // second call therefore makes entry 1 durable.
         server.raft.output();
         server
     }
 
-    /// Creates a server that has just been elected in term 2. The server has sent its first entry and received no
-    /// reply.
+    /// Creates a server that has just been elected in term 2. Its log has `earlier_entry_count` entries from term 1.
+    /// The server has sent its first entry of term 2 and received no reply.
     fn leader(earlier_entry_count: Index) -> Self {
         let mut server = Self::follower(earlier_entry_count);
         server.advance_clock(server.raft.deadline());
@@ -68,7 +69,7 @@ impl Server {
         self.raft.step(self.now, &from.into(), Packet { term, rpc });
     }
 
-    /// Returns the messages that may be sent when the current write has been running for `elapsed`.
+    /// Returns the messages that the server sends if its current disk write is still unfinished after `elapsed`.
     fn messages_during_write(&mut self, elapsed: Duration) -> Vec<Rpc<Op>> {
         let messages = self.raft.take_messages_during_write(self.now + elapsed);
         messages.into_iter().map(|(_, packet)| packet.rpc).collect()
@@ -117,7 +118,8 @@ fn heartbeat_is_answered_immediately_during_a_write() {
     assert_eq!(messages, [reply(Appended::Matched(1))]);
 }
 
-/// While entry 2 is being written, the follower acknowledges entry 1 again, to show the leader that it is alive.
+/// While entry 2 is being written, the follower acknowledges entry 1 again, to show that it is still alive. It stops
+/// doing so once the write has taken `slow_write_limit`.
 #[test]
 fn follower_sends_interim_ack_only_within_the_slow_write_limit() {
     let limit = Config::default().slow_write_limit;
@@ -134,8 +136,9 @@ fn follower_sends_interim_ack_only_within_the_slow_write_limit() {
     assert_eq!(messages_after(limit), []);
 }
 
-/// During a write, a follower acknowledges only the entries that are durable and match its leader's log. After a change
-/// of term, that match still refers to the previous leader, and the new leader may have different entries.
+/// During a write, a follower acknowledges only the durable entries that match its leader's log. Until a new term is
+/// durable, the follower knows only which entries match the previous leader's log. The new leader may have different
+/// entries, so the follower must not reply.
 #[test]
 fn follower_does_not_reply_until_the_new_term_is_durable() {
     let mut follower = Server::follower_with_durable_entry();
@@ -144,7 +147,8 @@ fn follower_does_not_reply_until_the_new_term_is_durable() {
     assert_eq!(follower.messages_during_write(Duration::from_secs(1)), []);
 }
 
-/// `n1` has acknowledged entry 1. An older reply then claims that its log is empty.
+/// `n1` has acknowledged entry 1. The leader then receives an older, delayed reply, which claims that the log of `n1`
+/// is empty.
 #[test]
 fn leader_does_not_resend_acked_entries_after_a_late_conflict() {
     let mut leader = Server::leader(3);
@@ -169,6 +173,7 @@ fn leader_does_not_resend_acked_entries_after_a_late_conflict() {
     assert!(resumes_after_entry_1, "{rpc:?}");
 }
 
+/// `n4` forwards a command to the leader. The leader must notify `n4` as soon as the command is committed.
 #[test]
 fn forwarding_follower_is_notified_of_commit_immediately() {
     let mut leader = Server::leader(0);

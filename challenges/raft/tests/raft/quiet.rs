@@ -1,5 +1,6 @@
-//! Tests of idle servers. An idle server that is in sync with its peers is *quiet*. A quiet server needs no ticks, and
-//! can *resume* later.
+//! Tests idle Raft servers. A server is *quiet* if it has no work to do and its log matches the logs of its peers. An
+//! application may stop calling `tick` on a quiet server. Before it starts ticking again, it must call `resume`, which
+//! resets the server's timers.
 
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// Creates a cluster that has a leader, with one command committed everywhere.
+    /// Creates a cluster, waits for it to elect a leader, and commits one command on all servers.
     fn with_committed_command() -> Self {
         let ids = ["n0", "n1", "n2"].map(NodeId::from);
         let servers = (0..).zip(&ids).map(|(seed, id)| {
@@ -54,12 +55,14 @@ impl Cluster {
         cluster
     }
 
+    /// Returns the leader's index in `servers`. Panics if there is no leader.
     fn leader(&self) -> usize {
         let leader = self.servers.iter().position(|(_, raft)| raft.is_leader());
         leader.expect("there is a leader")
     }
 
-    /// Ticks all servers for `duration` and delivers all messages. Returns the number of messages.
+    /// Advances the clock by `duration`. After each tick, delivers all messages. Returns the number of delivered
+    /// messages.
     fn run(&mut self, duration: Duration) -> usize {
         let end = self.now + duration;
         let mut message_count = 0;
@@ -84,6 +87,7 @@ impl Cluster {
         message_count
     }
 
+    /// Takes the outgoing messages of all servers, as `(sender, receiver, packet)` tuples.
     fn take_messages(&mut self) -> Vec<(NodeId, NodeId, Packet<Op>)> {
         let mut all_messages = Vec::new();
         for (id, raft) in &mut self.servers {

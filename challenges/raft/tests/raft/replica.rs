@@ -1,4 +1,4 @@
-//! Tests a `Replica` on the node runtime when its disk fails.
+//! Tests how a node reacts to a disk failure. The node is a counter that is built on a Raft `Replica`.
 
 use std::cell::Cell;
 use std::io;
@@ -49,6 +49,7 @@ impl Disk for FailingDisk {
     }
 }
 
+/// The replicated state machine: the sum of all deltas.
 #[derive(Default, Serialize, Deserialize)]
 struct Total(i64);
 
@@ -99,8 +100,8 @@ impl Node for Counter {
     }
 }
 
-/// After a failed sync, the contents of the disk are unknown. The node exits with an error, and must not acknowledge
-/// the command whose sync failed.
+/// After a failed sync, the contents of the disk are unknown. The node must exit with an error. It must not acknowledge
+/// the command that it was trying to persist.
 #[test]
 fn disk_failure_terminates_the_node_with_an_error() {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
@@ -117,6 +118,7 @@ fn disk_failure_terminates_the_node_with_an_error() {
             let options = Options::with_request_timeout(Duration::from_millis(900));
             Replica::new(cx, disk, options).map(Counter)
         };
+        // `Seams` supplies the node's clock and random seed. The seed here is 1.
         let node = tokio::task::spawn_local(serve(link, Seams::simulated(1), make_node));
         let send = |body: &str| {
             let line = format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#);
@@ -124,6 +126,7 @@ fn disk_failure_terminates_the_node_with_an_error() {
         };
         send(r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#);
         from_node.recv().await.expect("init is answered");
+        // Wait for the node to elect itself.
         sleep(Duration::from_secs(1)).await;
         send(r#"{"type":"add","msg_id":2,"delta":5}"#);
         let reply = from_node.recv().await.expect("the command is answered");

@@ -1,6 +1,11 @@
-//! Checks the five safety properties in Figure 3 of the Raft paper, and that no read is stale, under random schedules.
-//! The schedules include lost, duplicated and reordered messages, diverging clocks, slow writes, crashes at any moment,
-//! snapshots, configuration changes, and lost disks.
+//! Runs Raft under random schedules. Checks the five safety properties from Figure 3 of the Raft paper, and also checks
+//! that no read is stale.
+//!
+//! The schedules lose, duplicate and reorder messages. They also include diverging clocks, slow disk writes, crashes at
+//! any moment, snapshots, configuration changes and lost disks.
+//!
+//! A server collects its new disk records and outgoing messages in an *output*. The test takes each output, writes the
+//! records to disk, and sends the messages.
 
 use std::time::Duration;
 
@@ -12,8 +17,8 @@ use rand_chacha::ChaCha8Rng;
 /// The number of steps in each schedule.
 const STEPS: usize = 3_000;
 
-/// A random sequence of steps on one cluster. Each method that performs a kind of step, such as `crash` or `deliver`,
-/// returns the index of the server that it affected.
+/// A random sequence of steps on one cluster. Methods such as `crash` and `deliver` perform one step, and return the
+/// index of the affected server.
 struct Schedule {
     cluster: Cluster,
     invariants: Invariants,
@@ -22,7 +27,7 @@ struct Schedule {
     read_count: u64,
     counts: Counts,
     weights: Weights,
-    /// The side of the partition that each server is on.
+    /// Each server's side of the partition. If all values are equal, there is no partition.
     partition_sides: Vec<bool>,
     disk_faults: DiskFaults,
 }
@@ -32,16 +37,16 @@ struct Schedule {
 enum DiskFaults {
     /// Disks survive every crash.
     None,
-    /// One disk at a time may be lost. Servers use the admission protocol, which keeps a server with an empty disk from
-    /// voting until that is safe.
+    /// A crash may erase a server's disk, but only one server is affected at a time. The servers run the *admission*
+    /// protocol: a server with an empty disk may not vote until the protocol has admitted it.
     DiskLoss,
 }
 
-/// The probabilities of events. They are sampled for each schedule, because some bugs appear only with an unusual mix
-/// of events.
+/// The probabilities of events. Each schedule gets its own random probabilities, because some bugs appear only with an
+/// unusual mix of events.
 struct Weights {
-    /// The relative frequency of each of the seven kinds of step: delivery, clock tick, command, read, crash, restart
-    /// or snapshot (one kind), and configuration change.
+    /// The relative frequency of each kind of step. In order, the kinds are `deliver`, a clock tick, `propose`, `read`,
+    /// `crash`, `restart_or_compact` and `change_voters`.
     steps: [u32; 7],
     /// Maximum length of a clock tick. A tick that exceeds the election timeout starts an election.
     max_tick_ms: u64,
@@ -50,9 +55,9 @@ struct Weights {
     loss_probability: f64,
     /// The probability that a step starts or heals a partition.
     partition_probability: f64,
-    /// The probability that a server's output (its new records and messages) is taken after a step.
+    /// The probability that the test takes the affected server's output at the end of a step.
     output_probability: f64,
-    /// Probability that the write of an output is still in progress at the next step.
+    /// The probability that the disk write for an output remains in progress after the step ends.
     slow_write_probability: f64,
 }
 
@@ -81,7 +86,7 @@ impl Weights {
     }
 }
 
-/// Event counters. Each test asserts minimum counts, so that the test cannot pass vacuously.
+/// Event counters. Each test asserts minimum counts, so that it cannot pass vacuously.
 #[derive(Debug, Default)]
 struct Counts {
     committed: usize,
@@ -89,6 +94,7 @@ struct Counts {
     crashes: usize,
     lost_disks: usize,
     restored_snapshots: usize,
+    /// Messages that a server sent while its disk write was in progress.
     messages_during_writes: usize,
     interrupted_writes: usize,
     /// Committed configurations.
@@ -98,8 +104,8 @@ struct Counts {
 }
 
 impl Schedule {
-    /// Creates a schedule for `size` servers. If `initial_voter_count` is less than `size`, the schedule includes
-    /// membership changes.
+    /// Creates a schedule for `size` servers. If some of them are not voters initially, the schedule includes
+    /// configuration changes.
     fn new(size: usize, initial_voter_count: usize, disk_faults: DiskFaults, seed: u64) -> Self {
         let config = Config {
             message_bytes_max: 12,
@@ -136,6 +142,8 @@ impl Schedule {
             partition_sides.for_each(|side| *side = is_cut && self.rng.random_bool(0.5));
         }
         let weights = self.weights.steps;
+        // Pick a kind of step at random, in proportion to its weight. Each call to `is_step_kind` subtracts one weight
+        // from `roll`, so the kinds must be tested in order.
         let mut roll = self.rng.random_range(0..weights.iter().sum());
         let mut is_step_kind = |kind: usize| {
             let is_hit = roll < weights[kind];
@@ -165,7 +173,7 @@ impl Schedule {
             Some(_) => self.cluster.send_during_write(i),
             None => 0,
         };
-        // Do not always take the output, so that several inputs can accumulate in one output.
+        // Sometimes leave the output with the server, so that one output can hold the effects of several steps.
         if self.rng.random_bool(self.weights.output_probability) {
             self.finish_write(i);
             self.cluster.begin_write(i);
@@ -175,9 +183,10 @@ impl Schedule {
         }
     }
 
-    /// Crashes a random server. Any records and messages that the server has not output yet are lost. With
-    /// `DiskFaults::DiskLoss`, the server also loses its disk, provided that all other servers have recovered from
-    /// their own disk losses.
+    /// Crashes a random server. The server loses any output that the test has not taken yet.
+    ///
+    /// With `DiskFaults::DiskLoss`, the server also loses its disk if all other servers are *repaired*. A server is
+    /// repaired once it has been admitted and has recovered all entries that it may have lost.
     fn crash(&mut self) -> usize {
         let i = self.random_server();
         let server = &self.cluster.servers[i];
@@ -225,7 +234,7 @@ impl Schedule {
         if network.is_empty() {
             return 0;
         }
-        // Deliver most messages in order, so that exchanges of several messages complete.
+        // Favor in-order delivery, so that exchanges of several messages have a chance to complete.
         let position = if self.rng.random_bool(self.weights.in_order_probability) {
             0
         } else {
@@ -264,14 +273,14 @@ impl Schedule {
         self.read_count += 1;
         self.invariants.record_read(self.read_count);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
-            // A read fails if no leader is known; that is not an error here.
+            // Ignore the result: the call fails if the server knows no leader.
             let _ = raft.read(self.read_count);
         }
         i
     }
 
-    /// Lets a leader add a learner, make the learner a voter, or remove a voter. Most attempts are
-    /// refused.
+    /// Makes a leader attempt a configuration change: add a learner, promote the learner to a voter, or remove a voter.
+    /// Raft refuses most of these attempts.
     fn change_voters(&mut self) -> usize {
         let (search_start, target) = (self.random_server(), self.random_server());
         let count = self.cluster.servers.len();
@@ -285,8 +294,9 @@ impl Schedule {
         let is_removal = self.rng.random_bool(0.5);
         if let Some(raft) = &mut self.cluster.servers[i].raft {
             if is_removal && self.disk_faults == DiskFaults::DiskLoss && raft.voters().len() <= 3 {
-                // Keep at least three voters. If one of only two voters lost its disk, no leader could be elected. The
-                // empty server would then wait for the most up-to-date log, which might be on a removed server.
+                // Skip the removal, to keep at least three voters. With only two voters, the loss of one disk would
+                // prevent any election. The server without a disk would then wait for the most up-to-date log, and that
+                // log might be on a removed server.
             } else if is_removal {
                 let is_removed = raft.remove_voter(&id).is_ok();
                 self.counts.removed_leaders += usize::from(is_removed && i == target);
@@ -355,10 +365,16 @@ impl Schedule {
             {
                 return;
             }
-            // The leader may have been replaced before it replicated the command.
+            // If the leader was replaced before it replicated the command, the command is lost and must be proposed
+            // again.
             let is_lost = voters.iter().all(|i| {
                 let server = &self.cluster.servers[*i];
-                let log = &server.raft.as_ref().expect("all run").persistent().log;
+                let log = &server
+                    .raft
+                    .as_ref()
+                    .expect("every server is up")
+                    .persistent()
+                    .log;
                 let mut commands = log
                     .entries()
                     .iter()
@@ -378,7 +394,8 @@ impl Schedule {
     }
 }
 
-/// Runs schedules for each pair of cluster size and initial number of voters.
+/// Runs `seed_count` schedules for each pair in `sizes`, and returns the total counts. A pair holds the number of
+/// servers and the initial number of voters.
 fn run_schedules(sizes: &[(usize, usize)], disk_faults: DiskFaults, seed_count: u64) -> Counts {
     let mut total = Counts::default();
     for &(size, initial_voter_count) in sizes {

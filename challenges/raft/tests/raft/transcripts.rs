@@ -1,6 +1,6 @@
 //! Data-driven tests. Each file in `transcripts/` is a scenario, meant to be read alongside the Raft paper. A scenario
-//! is a sequence of *directives*, such as `timeout` or `propose`, each followed by its expected *transcript* of records
-//! and messages.
+//! is a sequence of *directives*, such as `timeout` or `propose`. Each directive is followed by its expected
+//! *transcript*, which lists the records that the servers write to disk and the messages that they send.
 //!
 //! `REWRITE=1 cargo test -p raft transcripts` regenerates the transcripts from the current behavior. Review
 //! the diff before committing it.
@@ -12,12 +12,13 @@ use crate::cluster::{Cluster, InFlightMessage, Invariants, Op, describe_packet, 
 use datadriven::{TestCase, walk};
 use raft::{Appended, Config, Entry, Record, Rpc};
 
-/// A scenario: a cluster, its cut links, and the transcript of the current directive.
+/// The state of a running scenario. In its methods, `i` is the index of a server.
 struct Scenario {
     cluster: Cluster,
     invariants: Invariants,
-    /// The links that drop all messages, as `(receiver, sender)` pairs.
+    /// The links that have been cut, as `(receiver, sender)` pairs. A cut link drops all messages.
     blocked_links: Vec<(usize, usize)>,
+    /// The transcript of the current directive.
     transcript: String,
 }
 
@@ -39,7 +40,7 @@ impl Scenario {
         writeln!(self.transcript, "{text}").expect("writing to a string cannot fail");
     }
 
-    /// Processes a server's output and records it in the transcript.
+    /// Processes a server's output (its disk records, messages and committed entries), and adds it to the transcript.
     fn process_output(&mut self, i: usize) {
         let name = self.cluster.names[i].clone();
         let first_new_message = self.cluster.network.len();
@@ -78,6 +79,7 @@ impl Scenario {
         self.record_line(&text);
     }
 
+    /// Returns whether a message cannot be delivered, because its link is cut or its receiver is down.
     fn is_blocked(&self, message: &InFlightMessage) -> bool {
         self.blocked_links.contains(&(message.to, message.from))
             || self.cluster.servers[message.to].raft.is_none()
@@ -100,8 +102,8 @@ impl Scenario {
         panic!("the cluster does not settle");
     }
 
-    /// Delivers or drops the messages in transit. The directive's optional `to` and `from` arguments select a receiver
-    /// and a sender. With the `keep` argument, a copy of each message stays in transit.
+    /// Delivers or drops the messages in transit. If the directive has a `to` or `from` argument, only messages with
+    /// that receiver or sender are affected. With a `keep` argument, a copy of each affected message stays in transit.
     fn deliver_or_drop(&mut self, args: &[(String, Vec<String>)], should_deliver: bool) {
         let server_argument = |key: &str| {
             let arg = args.iter().find(|(name, _)| name == key);
@@ -126,8 +128,8 @@ impl Scenario {
         }
     }
 
-    /// Processes a server's output after a delivery or a clock tick. If a write is in progress, instead sends only the
-    /// messages that need not wait for the disk.
+    /// Processes a server's output after a delivery or a clock tick. If the server is still writing to its disk, this
+    /// function only sends the messages that need not wait for that write.
     fn process_output_unless_writing(&mut self, i: usize) {
         if self.cluster.servers[i].pending_output.is_none() {
             return self.process_output(i);
@@ -140,7 +142,7 @@ impl Scenario {
         }
     }
 
-    /// Restarts a server with a log that has one entry per element of `terms`.
+    /// Restarts a server with a new log. `terms` lists the term of each log entry.
     fn restart_with_log(&mut self, i: usize, current_term: u64, terms: &[u64]) {
         let voted_for = None;
         let mut disk = vec![Record::Term {
@@ -190,7 +192,8 @@ impl Scenario {
         self.record_line(&text);
     }
 
-    /// Delivers all messages addressed to a server, and leaves the resulting write in progress.
+    /// Delivers all messages that are addressed to a server. The server begins the resulting disk write, but does not
+    /// finish it.
     fn deliver_with_slow_write(&mut self, to: usize) {
         for message in std::mem::take(&mut self.cluster.network) {
             if message.to == to {
@@ -204,7 +207,7 @@ impl Scenario {
 
     fn wait(&mut self, i: usize, duration: Duration) {
         if self.cluster.servers[i].pending_output.is_some() {
-            // A driver does not call `tick` during a write.
+            // The real event loop does not call `tick` during a disk write, so only advance the time.
             self.cluster.servers[i].now += duration;
         } else {
             self.cluster.advance_clock(i, duration);
@@ -224,7 +227,8 @@ impl Scenario {
         self.process_output(i);
     }
 
-    /// Runs `add-learner`, `add-voter` or `remove-voter` on server `i`, once for each server named in `values`.
+    /// Runs the directive `add-learner`, `add-voter` or `remove-voter` on server `i`. The servers to add or remove are
+    /// named in `values`.
     fn change_voters(&mut self, i: usize, directive: &str, values: &[String]) {
         for value in values {
             let id = value.as_str().into();
@@ -264,7 +268,8 @@ impl Scenario {
         }
     }
 
-    /// Runs a directive, either on the whole cluster or on each server named in the directive's arguments.
+    /// Runs a directive and returns its transcript. Some directives apply to the whole cluster. All others run once on
+    /// each server that is named in their arguments.
     fn run(&mut self, case: &mut TestCase) -> String {
         self.transcript.clear();
         let mut args: Vec<(String, Vec<String>)> = case.args.drain().collect();
@@ -321,6 +326,7 @@ impl Scenario {
             }
             "finish-write" => self.process_output(i),
             "read" => self.read(i, values),
+            // `false` means that an unfinished write is lost.
             "crash" => self.cluster.crash(i, false),
             "start" => {
                 self.cluster.start(i);

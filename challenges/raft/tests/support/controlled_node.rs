@@ -10,13 +10,13 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::LocalSet;
 
-/// A node with its own tokio runtime and a virtual clock. The clock advances only while a method runs the node, and a
-/// write to a real disk takes no virtual time. Dropping the value kills the node.
+/// A node with its own tokio runtime and a virtual clock. The node runs, and its clock advances, only during calls to
+/// the methods of this type. A write to a real disk takes no virtual time. Dropping a `ControlledNode` kills the node.
 pub struct ControlledNode {
     id: String,
     input: UnboundedSender<Vec<u8>>,
     output: UnboundedReceiver<String>,
-    /// The last state that the node passed to `Context::show`, or `None` if the test has already taken that state.
+    /// The last state that the node reported by calling `Context::show`. `take_new_state` resets this field to `None`.
     state: Rc<RefCell<Option<String>>>,
     tasks: LocalSet,
     runtime: Runtime,
@@ -48,6 +48,7 @@ impl ControlledNode {
         let (link, input, output) = Link::in_memory();
         let tasks = LocalSet::new();
         tasks.spawn_local(async move {
+            // `Seams` holds the node's wall clock, random seed and logger.
             let seams = Seams {
                 log,
                 ..Seams::simulated(0)
@@ -73,7 +74,7 @@ impl ControlledNode {
         }
     }
 
-    /// Delivers a message with this body, like [`deliver`](Self::deliver).
+    /// Wraps `body` in a message whose sender is `src`, and passes the message to [`deliver`](Self::deliver).
     pub fn send(&self, src: &str, body: Value) {
         self.deliver(json!({"src": src, "dest": self.id, "body": body}).to_string());
     }
@@ -84,25 +85,25 @@ impl ControlledNode {
         self.run_for(Duration::from_millis(1));
     }
 
-    /// Advances the node's clock.
+    /// Runs the node for `duration` of virtual time.
     pub fn run_for(&self, duration: Duration) {
         let sleep = async { tokio::time::sleep(duration).await };
         self.tasks.block_on(&self.runtime, sleep);
     }
 
-    /// Takes the oldest line that the node has sent.
+    /// Removes and returns the node's oldest unread line of output, if there is one.
     pub fn next_line(&mut self) -> Option<String> {
         self.output.try_recv().ok()
     }
 
-    /// Takes the oldest message that the node has sent, and returns its body.
+    /// Removes the node's oldest unread message, if there is one, and returns the message's body.
     pub fn next_body(&mut self) -> Option<Value> {
         let mut message: Value = serde_json::from_str(&self.next_line()?).expect("JSON");
         Some(message["body"].take())
     }
 
-    /// Returns the node's state as JSON, or `None` if the state has not changed since the last call. A node reports its
-    /// state only if it was started with [`watch_states`](glomers::watch_states) enabled.
+    /// Returns the node's state as JSON, or `None` if the state has not changed since the last call. To make the node
+    /// report its state, call [`watch_states(true)`](glomers::watch_states) before starting the node.
     #[allow(dead_code, reason = "only the tests of Raft's invariants call this")]
     pub fn take_new_state(&self) -> Option<String> {
         self.state.take()

@@ -1,4 +1,5 @@
-//! Helpers that test a program's data directory on the real file system: corruption, missing files, and locking.
+//! Helpers for testing how a node program handles corrupted files, missing files and locking in its data directory.
+//! They use the real file system.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,7 +19,7 @@ use super::controlled_node::ControlledNode;
 /// Enough virtual time for a single node to elect itself or to answer a request.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 
-/// Creates a program's node from its disk.
+/// A function that creates the node under test. The node stores its state on the given disk.
 pub type NodeFactory = fn(&Context, FileDisk) -> Result<AnyNode>;
 
 /// The contents of a node's directory, by file name.
@@ -34,11 +35,12 @@ impl DataDir {
     /// Creates a data directory without files.
     pub fn empty(make_node: NodeFactory) -> Self {
         let temp = tempfile::tempdir().expect("a temporary directory");
-        fs::create_dir(temp.path().join("n0")).expect("it is writable");
+        fs::create_dir(temp.path().join("n0")).expect("the directory is writable");
         Self { temp, make_node }
     }
 
-    /// Copies the package's `tests/data-0.1.0`, which was written by a release that had no `raft.synced` file.
+    /// Creates a data directory from the fixture `tests/data-0.1.0` of the package under test. The fixture comes from
+    /// release 0.1.0, which did not yet write the file `raft.synced`.
     pub fn from_earlier_release(make_node: NodeFactory) -> Self {
         let dir = Self::empty(make_node);
         let fixture_dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data-0.1.0/n0");
@@ -50,13 +52,14 @@ impl DataDir {
         read_files(&self.temp.path().join("n0"))
     }
 
+    /// Replaces all of the node's files with `files`.
     pub fn set_files(&self, files: &Files) {
         let dir = self.temp.path().join("n0");
         for name in self.files().keys() {
-            fs::remove_file(dir.join(name)).expect("it is writable");
+            fs::remove_file(dir.join(name)).expect("the directory is writable");
         }
         for (name, bytes) in files {
-            fs::write(dir.join(name), bytes).expect("it is writable");
+            fs::write(dir.join(name), bytes).expect("the directory is writable");
         }
     }
 
@@ -81,9 +84,11 @@ impl DataDir {
         Ok(requests.iter().map(run_request).collect())
     }
 
-    /// Applies each possible single corruption to the directory in turn. Asserts that the node either replies to
-    /// `reads` as it does without corruption, or refuses to start. A refusal must name the directory and leave all
-    /// files unchanged. Returns the replies from the uncorrupted directory.
+    /// Asserts that corruption never silently changes the replies to `reads`. Returns the replies that the node gives
+    /// when its files are intact.
+    ///
+    /// This method tries each corruption from `damaged_copies` in turn. The node must either give the same replies or
+    /// refuse to start. If it refuses, its error message must name the directory, and all files must be unchanged.
     pub fn assert_no_silent_data_loss(&self, reads: &[Value]) -> Vec<Value> {
         let intact_files = self.files();
         let expected = self.run_requests(reads).expect("the directory is intact");
@@ -115,7 +120,8 @@ fn read_files(dir: &Path) -> Files {
 }
 
 /// Returns corrupted copies of a directory's contents, each with a description. In each copy, one file is missing, is
-/// truncated, or has a flipped bit. The copies cover every truncation length and every byte.
+/// truncated, or has a flipped bit. Each file is truncated to every possible length, and has one bit flipped in each of
+/// its bytes in turn.
 fn damaged_copies(intact_files: &Files) -> Vec<(String, Files)> {
     let mut copies = Vec::new();
     for (name, bytes) in intact_files {
@@ -139,8 +145,9 @@ fn damaged_copies(intact_files: &Files) -> Vec<(String, Files)> {
     copies
 }
 
-/// Asserts that a second process with the same data directory and node ID exits with an error message. Also asserts
-/// that a node with another ID can share the data directory, and that killing the first process releases the lock.
+/// Asserts that a running process locks its directory. A second process with the same data directory and node ID must
+/// exit with an error message. A process with a different node ID must be able to start. Killing the first process must
+/// release the lock.
 pub fn assert_second_process_exits(program: &str) {
     let temp = tempfile::tempdir().expect("a temporary directory");
     let start = |id| Process::start(program, temp.path(), id);
@@ -151,7 +158,7 @@ pub fn assert_second_process_exits(program: &str) {
     assert!(!second.is_initialized());
     // Keep stdin open, so that the lock is the only reason for the process to exit.
     let _input = second.child.stdin.take();
-    assert_eq!(second.child.wait().expect("it ends").code(), Some(1));
+    assert_eq!(second.child.wait().expect("the process exits").code(), Some(1));
     let stderr = second.child.stderr.take().expect("a pipe");
     let stderr = std::io::read_to_string(stderr).expect("UTF-8");
     let message = format!(
@@ -165,9 +172,10 @@ pub fn assert_second_process_exits(program: &str) {
     assert!(start("n0").is_initialized());
 }
 
-/// A process that has been sent `init`. Dropping the value kills it.
+/// A node process to which the `init` message has been sent. The process is killed when this struct is dropped.
 struct Process {
     child: Child,
+    /// Kills the process if it hangs.
     _limit: TimeLimit,
 }
 
@@ -184,10 +192,12 @@ impl Process {
         let _limit = TimeLimit::of(&child);
         let body = json!({"type": "init", "msg_id": 1, "node_id": id, "node_ids": [id]});
         let init = json!({"src": "c0", "dest": id, "body": body});
-        writeln!(child.stdin.as_mut().expect("a pipe"), "{init}").expect("the node reads");
+        writeln!(child.stdin.as_mut().expect("a pipe"), "{init}").expect("the node reads its input");
         Self { child, _limit }
     }
 
+    /// Waits for the reply to `init`, and returns whether it is `init_ok`. Returns `false` if the process exits without
+    /// replying.
     fn is_initialized(&mut self) -> bool {
         let mut reply = String::new();
         BufReader::new(self.child.stdout.as_mut().expect("a pipe"))

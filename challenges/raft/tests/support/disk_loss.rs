@@ -13,20 +13,21 @@ use tokio::time::sleep;
 
 const TIME_LIMIT: Duration = secs(16);
 
-/// Every request that starts at or after this time must be served. All faults end 4 s earlier.
+/// Every request that starts at or after this time must be served. By then, all faults have been over for at least 4 s.
 const RECOVERED_AT: Duration = secs(14);
 
-/// Creates a program's node from its disk.
+/// A function that creates the node under test, given the node's disk.
 type NodeFactory<N> = fn(&Context, MemoryDisk) -> N;
 
-/// Asserts that a cluster of three stays correct and recovers when each node, including the leader, loses its disk
-/// in turn.
+/// Restarts the three nodes of a cluster one after another, including the leader, so that each loses its disk. Asserts
+/// that the cluster stays correct and recovers.
 pub fn assert_survives_rolling_disk_loss<N: IntoNode + 'static>(
     make_node: NodeFactory<N>,
     load: fn() -> Load,
 ) {
     for_seeds(2, |seed| {
         let kill = |node: u64| {
+            // The kills are 4 s apart. A node stays down for 10 ms if the seed is even, and for 910 ms if it is odd.
             let at = secs(1 + 4 * node);
             Kill::of(Target::Node(node as usize)).between(at, at + ms(10 + 900 * (seed.0 % 2)))
         };
@@ -39,8 +40,8 @@ pub fn assert_survives_rolling_disk_loss<N: IntoNode + 'static>(
     });
 }
 
-/// Asserts that a cluster stays correct and recovers in this scenario: n0 and n1 make progress without n2, and then n1
-/// loses its disk and can reach only n2.
+/// Asserts that a cluster stays correct and recovers if a disk is lost during a partition. First, n0 and n1 make
+/// progress while n2 is cut off. Then n1 loses its disk, and the partition changes so that n1 can reach only n2.
 pub fn assert_survives_disk_loss_during_partition<N: IntoNode + 'static>(
     make_node: NodeFactory<N>,
     load: fn() -> Load,

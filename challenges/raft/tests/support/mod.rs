@@ -1,5 +1,5 @@
-//! Test helpers for the programs that store data with the `raft` crate. Their test targets include this module with
-//! `#[path]`.
+//! Test helpers for the programs that depend on the `raft` crate for storage. Each program's tests include this module
+//! through a `#[path]` attribute.
 
 pub mod controlled_node;
 pub mod data_dir;

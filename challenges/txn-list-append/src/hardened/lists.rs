@@ -1,4 +1,4 @@
-//! The state machine: a map from keys to lists, on which transactions are executed.
+//! The state machine that Raft replicates. It stores one list per key, and executes transactions on these lists.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 /// Micro-operations that take effect together.
 pub type Transaction = Vec<MicroOp>;
 
-/// A micro-operation. On the wire, an append is `["append", key, 3]`. A read is `["r", key, null]` in the request
-/// and `["r", key, [1, 2]]` in the reply.
+/// A micro-operation, which consists of a function, a key and a value. On the wire, an append is `["append", key, 3]`.
+/// A read is `["r", key, null]` in the request and `["r", key, [1, 2]]` in the reply.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MicroOp(pub Function, pub ExactJson, pub ExactJson);
 
-/// The function of a micro-operation.
+/// What a micro-operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Function {
@@ -33,12 +33,12 @@ pub(crate) fn is_read_only(txn: &[MicroOp]) -> bool {
 pub struct Lists(BTreeMap<String, Vec<ExactJson>>);
 
 impl Lists {
-    /// Executes a read-only transaction, and returns it with the values of its reads.
+    /// Executes a read-only transaction. Returns a copy of the transaction in which each read holds its result.
     pub fn view(&self, txn: &[MicroOp]) -> Transaction {
         txn.iter().map(|op| self.read(op)).collect()
     }
 
-    /// Executes a single read, and returns the micro-operation with the list as its value.
+    /// Executes a single read. Returns a copy of the micro-operation whose value is the list that was read.
     fn read(&self, MicroOp(f, key, _): &MicroOp) -> MicroOp {
         let list = self.0.get(key.as_str());
         let list = list.map_or_else(ExactJson::null, |list| ExactJson::array(list));

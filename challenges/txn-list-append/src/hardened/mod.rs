@@ -1,7 +1,7 @@
 //! Step 4, the final solution: a replicated log of transactions.
 //!
-//! The [`raft`] crate replicates the log, as in the lin-kv lesson. Each transaction fits in one log entry, so this
-//! file only decides which transactions need an entry.
+//! The [`raft`] crate replicates the log, as in the lin-kv lesson. A whole transaction goes into one log entry, which
+//! makes the transaction atomic. All that is left for this file is to decide which transactions need a log entry.
 
 pub mod lists;
 
@@ -11,7 +11,7 @@ use raft::{Disk, Message, Options, Replica};
 use crate::hardened::lists::{Lists, Transaction};
 use crate::steps::node::Reply;
 
-/// Default time after which a transaction fails. Maelstrom's clients wait for five seconds.
+/// The default timeout of a transaction. It is a little shorter than the five seconds that Maelstrom's clients wait.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_500);
 
 /// A request from a client, or a message from another node.
@@ -20,14 +20,14 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4_500);
 pub enum Request {
     /// Executes a transaction.
     Txn {
-        /// The transaction's micro-operations. Each read has `null` as its value.
+        /// The transaction's micro-operations. In a request, the value of each read is `null`.
         txn: Transaction,
     },
     /// A message between replicas.
     Raft(Message<Lists>),
 }
 
-/// A node that stores the lists itself and replicates them with Raft.
+/// A node that keeps a replica of all lists, and uses Raft to keep the replicas consistent.
 pub struct RaftNode(Replica<Lists>);
 
 /// Deprecated name of [`RaftNode`].

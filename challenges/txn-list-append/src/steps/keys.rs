@@ -1,6 +1,6 @@
-//! Step 1: store each list under its own key in lin-kv.
+//! Step 1 of the list-append lesson: store each list under its own key in lin-kv.
 //!
-//! **Wrong**: transactions are not atomic, so other clients can see a partial transaction.
+//! **Wrong**: transactions are not atomic, so a client may see one append of another transaction but miss the next.
 
 use glomers::prelude::*;
 use raft::ExactJson;
@@ -8,7 +8,7 @@ use raft::ExactJson;
 use crate::hardened::lists::{Function, MicroOp, Transaction};
 use crate::steps::node::Step;
 
-/// Executes each micro-operation separately in lin-kv.
+/// Executes each micro-operation (a read or an append) as a separate lin-kv operation.
 pub struct Keys;
 
 impl Step for Keys {

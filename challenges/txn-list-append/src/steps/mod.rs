@@ -1,9 +1,11 @@
-//! The steps of the lesson, one file each.
+//! The lesson develops its solution in steps. `keys` is step 1, `whole` is step 2, and `node` is the code that they
+//! share.
 
 pub mod keys;
 pub mod node;
 pub mod whole;
 
+// `replicated` and `root` are old module paths, which are kept for backward compatibility.
 #[doc(hidden)]
 pub use crate::hardened as replicated;
 

@@ -1,4 +1,4 @@
-//! Client requests and replies, and the node type shared by the lesson's first two steps.
+//! Shared code for the first two steps of the lesson: the client requests, the replies, and the node type.
 
 use glomers::prelude::*;
 
@@ -21,18 +21,18 @@ pub enum Request {
 pub enum Reply {
     /// The transaction was executed.
     TxnOk {
-        /// The transaction, with the values of its reads.
+        /// The transaction, with the results of its reads filled in.
         txn: Transaction,
     },
 }
 
-/// One lesson step's strategy for storing the lists and committing transactions.
+/// A strategy for storing the lists and committing transactions. Steps 1 and 2 of the lesson each implement this trait.
 #[allow(
     async_fn_in_trait,
     reason = "nodes are single-threaded, so the futures need no `Send` bound"
 )]
 pub trait Step: 'static {
-    /// Executes a transaction, and returns it with the values of its reads.
+    /// Executes a transaction, and returns it with the results of its reads filled in.
     async fn execute(&self, txn: Transaction, cx: &Context) -> Result<Transaction>;
 }
 

@@ -1,7 +1,8 @@
 //! Step 2: optimistic concurrency control. All lists are stored under one key in lin-kv, and that key is updated with
 //! compare-and-set.
 //!
-//! Each transaction transfers the whole database, and any two concurrent writers conflict.
+//! The drawbacks are that each transaction reads and writes the whole database, and that any two concurrent writers
+//! conflict.
 
 use glomers::prelude::*;
 use raft::StateMachine;

@@ -1,14 +1,14 @@
-//! Runs the solution and the steps of the lesson against the adversary, a nemesis that watches the run and attacks the
-//! node that acts as the leader. The clusters and faults come from a *swarm*, a generator of random test
-//! configurations.
+//! Tests the Raft-based solution and the lesson's simpler implementations (its *steps*) against the adversary. The
+//! *adversary* is a nemesis that watches the run and attacks the current leader. A *swarm* generates the random test
+//! configurations, each with its own cluster and faults.
 
 use txn_list_append::Strategy;
 
 use crate::attack::{Traffic, assert_survives};
 use crate::swarm::{run, swarm};
 
-/// Asserts that a step of the lesson stays serializable under the adversary. The steps keep their state in lin-kv, so
-/// they survive kills too.
+/// Asserts that a step of the lesson stays serializable under the adversary. In every step, the nodes keep their state
+/// in the lin-kv service. They therefore lose no data when they are killed, and send no messages to each other.
 fn assert_step_survives(step: Strategy) {
     assert_survives(swarm(), Traffic::NoneBetweenNodes, |config| {
         run(config, step)

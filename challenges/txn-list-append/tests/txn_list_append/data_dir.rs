@@ -1,4 +1,4 @@
-//! Tests the data directory: corruption, files from earlier releases, and the lock.
+//! Tests how a node handles its data directory: corrupted files, files from earlier releases, and the directory's lock.
 
 use glomers::{AnyNode, Context, Result};
 use raft::{FileDisk, Options};
@@ -12,13 +12,16 @@ fn node(cx: &Context, disk: FileDisk) -> Result<AnyNode> {
     Strategy::Raft.node(cx, || Ok(disk), options)
 }
 
-/// The log in the fixture directory contains a transaction that appends element 10 to list 1.
+/// The test starts from a directory that an earlier release wrote. The Raft log in that directory contains a
+/// transaction that appends element 10 to list 1.
 #[test]
 fn corruption_never_loses_appends_in_a_legacy_directory() {
     let dir = DataDir::from_earlier_release(node);
     let append = json!({"type": "txn", "txn": [["append", 1, 20]]});
     dir.run_requests(&[append]).expect("the node starts");
     let read = json!({"type": "txn", "txn": [["r", 1, null]]});
+    // This call tries many corruptions of the directory. After each corruption, the node must either answer the read
+    // correctly or refuse to start. The call returns the replies from the intact directory.
     let replies = dir.assert_no_silent_data_loss(&[read]);
     assert_eq!(replies[0]["txn"], json!([["r", 1, [10, 20]]]));
 }

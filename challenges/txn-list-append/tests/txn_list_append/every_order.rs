@@ -1,4 +1,4 @@
-//! Exhaustive search: explores every ordering of a few events in a small cluster.
+//! Exhaustive search: explores every schedule (possible order) of a few events in a small cluster.
 
 use eddy_bench::simulation::Load;
 use eddy_bench::simulation::explore::{Scope, explore};
@@ -6,8 +6,9 @@ use eddy_bench::workload;
 
 use crate::root_pointer_node;
 
-/// Clients send transactions to three nodes of the one-file solution, which race to compare-and-set the database's root
-/// pointer in lin-kv. In the long test runs of `make sim`, the search also includes one crash and one timeout.
+/// Three nodes run the one-file solution (`simple.rs`). To commit their clients' transactions, the nodes race to
+/// compare-and-set the database's root pointer in lin-kv. In long test runs, such as `make sim`, a schedule may also
+/// contain one crash and one timeout.
 #[test]
 fn transactions_are_strictly_serializable_in_every_schedule() {
     let scope = Scope::new().or_in_sim(|scope| scope.crashes(1).timeouts(1));

@@ -1,5 +1,6 @@
-//! Tests strict serializability under faults, and the cost of a transaction. The tests cover both solutions: the Raft
-//! log, and the one-file solution, which updates a root pointer in lin-kv with compare-and-set.
+//! Checks that transactions stay strictly serializable under faults, and measures the cost of a transaction. The tests
+//! cover two solutions. The *Raft* solution appends transactions to a replicated log. The *root-pointer* solution
+//! stores the database in lin-kv, and commits by swapping a root pointer with compare-and-set.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -30,7 +31,7 @@ use glomers::Context;
 use raft::{Disks, Options};
 use txn_list_append::{Database, REQUEST_TIMEOUT, RaftNode};
 
-/// Time without faults at the end of a run.
+/// The length of the fault-free period at the end of a run.
 const FAULT_FREE_TAIL: Duration = secs(6);
 
 /// The maximum recovery time after the last fault.
@@ -47,19 +48,21 @@ fn raft_nodes(disks: &Disks) -> impl Fn(&Context) -> glomers::Result<RaftNode> +
     }
 }
 
-/// Creates a node of the one-file solution.
+/// Creates a node of the root-pointer solution.
 fn root_pointer_node(_: &Context) -> Database {
     Database::default()
 }
 
-/// Returns a load equivalent to `--rate 100`. The checker uses its default model, strict serializability.
+/// Returns a load of 100 transactions per second. The history is checked for strict serializability, which is the
+/// workload's default consistency model.
 fn load() -> Load {
     Load::of(workload::TxnListAppend)
         .rate(100.0)
         .time_limit(TIME_LIMIT)
 }
 
-/// Prints a run's metrics on one line, for the README.
+/// Prints a run's metrics on one line, for use in the README. In `scenario`, the Raft solution is labeled "log" and the
+/// root-pointer solution is labeled "root".
 fn print_metrics(scenario: &str, run: &Run) {
     eprintln!(
         "{scenario}: {:?} median, {:?} p99, {:.2} msgs/op, ok {:.3}",
@@ -70,7 +73,7 @@ fn print_metrics(scenario: &str, run: &Run) {
     );
 }
 
-/// Returns the outcomes of the transactions that began at `start_time` or later.
+/// Returns the completion of each transaction that began at `start_time` or later.
 fn outcomes(run: &Run, start_time: Duration) -> impl Iterator<Item = &Operation> {
     let pairs = run.history().pairs();
     let selected_pairs = pairs
@@ -78,7 +81,7 @@ fn outcomes(run: &Run, start_time: Duration) -> impl Iterator<Item = &Operation>
     selected_pairs.filter_map(|(_, completion)| completion)
 }
 
-/// Runs five nodes under faults and asserts that the run is valid and the cluster recovers.
+/// Runs five Raft nodes under faults. Asserts that the history is valid and that the cluster recovers.
 fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     let simulation = Simulation::new(seed)
         .nodes(5, raft_nodes(&Disks::new(ms(2))))
@@ -100,7 +103,7 @@ fn run_with_faults(seed: Seed, faults: Vec<Schedule>) -> Run {
     run
 }
 
-/// Uses the challenge's official options: two nodes and no latency.
+/// Uses the standard options for this workload: two nodes and no latency.
 #[test]
 fn raft_transaction_on_two_nodes_takes_at_most_three_messages() {
     for_each_seed(|seed| {
@@ -126,7 +129,7 @@ fn raft_transaction_on_five_nodes_takes_at_most_ten_messages() {
     });
 }
 
-/// The nodes exchange messages only with lin-kv.
+/// Root-pointer nodes exchange messages with lin-kv, but not with each other.
 #[test]
 fn root_pointer_transaction_on_two_nodes_takes_at_most_ten_messages() {
     for_each_seed(|seed| {
@@ -140,8 +143,8 @@ fn root_pointer_transaction_on_two_nodes_takes_at_most_ten_messages() {
     });
 }
 
-/// Transactions that arrive during a swap of the root pointer are committed together by the next swap. The test detects
-/// this batching by the low number of messages per transaction.
+/// Transactions that arrive while a root pointer swap is in progress are committed together by the next swap. The test
+/// checks for this batching indirectly, by requiring a low number of messages per transaction.
 #[test]
 fn concurrent_transactions_share_one_root_pointer_swap() {
     for_seeds(3, |seed| {
@@ -156,7 +159,7 @@ fn concurrent_transactions_share_one_root_pointer_swap() {
     });
 }
 
-/// These nodes communicate only with lin-kv, which a partition between nodes does not cut off.
+/// Root-pointer nodes depend only on lin-kv, which stays reachable when the nodes are partitioned from each other.
 #[test]
 fn root_pointer_strategy_is_unaffected_by_partitions() {
     for_seeds(3, |seed| {
@@ -168,7 +171,7 @@ fn root_pointer_strategy_is_unaffected_by_partitions() {
         print_metrics("root, 5 nodes, partitions", &run);
         run.assert_valid();
         let cuts = run.history().iter().filter(|op| op.f == "start-partition");
-        assert!(cuts.count() > 0, "nothing was cut");
+        assert!(cuts.count() > 0, "no partition occurred");
         assert_eq!(run.ok_fraction(), 1.0);
     });
 }
@@ -183,7 +186,7 @@ fn raft_majority_stays_available_under_partitions() {
         ];
         let run = run_with_faults(seed, vec![Partition::of(kinds).every(secs(5))]);
         print_metrics("log, 5 nodes, partitions", &run);
-        assert!(run.net().dropped > 0, "the partition never cut anything");
+        assert!(run.net().dropped > 0, "no partition dropped a message");
         assert!(run.ok_fraction() > 0.9);
     });
 }

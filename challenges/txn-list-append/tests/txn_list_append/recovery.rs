@@ -1,5 +1,5 @@
-//! Tests recovery from lost disks and from *outages*: faults such as crashes and partitions that hit an idle cluster.
-//! `DESIGN.md` documents the bounds on recovery time.
+//! Tests recovery from lost disks and from *outages*. An outage is a fault, such as a crash or a partition, that is
+//! injected while the cluster is idle. `DESIGN.md` documents the bounds on recovery time.
 
 use eddy_bench::simulation::{Load, Simulation, ms, secs};
 use eddy_bench::workload;
@@ -24,7 +24,9 @@ fn load() -> Load {
 fn cluster_recovers_from_every_outage_in_time() {
     for node_count in [3, 5] {
         let bounds = Bounds {
+            // After the outage ends, every node must serve requests within this time.
             recovery: secs(3),
+            // While a minority is down or cut off, the majority must serve requests within this time.
             failover: secs(4),
         };
         let cluster = |seed| {

@@ -1,7 +1,9 @@
-//! Tests what each step of the lesson achieves, and how it fails.
+//! Tests the strengths and weaknesses of each `Strategy`. The lesson in this crate's README introduces the strategies
+//! step by step.
 //!
-//! Three strategies store their data in lin-kv. `Keys` uses one key per list, `Whole` uses one key for the whole
-//! database, and `Simple` stores an immutable tree and swaps its root pointer with compare-and-set.
+//! `Keys`, `Whole` and `Simple` keep their data in the lin-kv service. `Keys` uses one key per list, and `Whole` uses
+//! one key for the whole database. `Simple` stores an immutable tree and swaps the tree's root pointer with
+//! compare-and-set. The fourth strategy, `Raft`, replicates a log of transactions.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::net::Latency;
@@ -60,6 +62,7 @@ fn raft_has_lower_latency_than_cas_on_a_root_pointer() {
         let [root_pointer_latency, raft_latency] = [Strategy::Simple, Strategy::Raft].map(|step| {
             let run = run(step, seed);
             run.assert_valid();
+            // The 0.5 quantile is the median.
             run.latency_of("txn", 0.5)
         });
         assert!(

@@ -1,4 +1,5 @@
-//! Swarm tests: many short runs, each with a cluster, a network and faults that are generated from a seed.
+//! Swarm tests. A swarm test performs many short runs, and generates each run's cluster, network and faults from a
+//! seed.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms, secs};
 use eddy_bench::workload;
@@ -6,6 +7,7 @@ use glomers::prelude::*;
 use raft::{Disks, Options};
 use txn_list_append::{REQUEST_TIMEOUT, Strategy};
 
+/// Returns a swarm of 15-second runs. The last 4 seconds of each run are free of faults.
 pub fn swarm() -> Swarm {
     Swarm::of(workload::TxnListAppend)
         .rate(50.0..=150.0)
@@ -27,8 +29,8 @@ pub fn run(config: &Configuration, strategy: Strategy) -> Run {
         .run(config.load())
 }
 
-/// Crashes lose unsynced bytes. Under severe faults, a run may have no successful transaction, so only safety is
-/// checked.
+/// In these runs, a crash discards any writes that were not synced to disk. Severe faults may prevent all transactions
+/// from succeeding, so the test checks only safety, not progress.
 #[test]
 fn random_faults_preserve_strict_serializability() {
     swarm().for_each(10, |config| run(config, Strategy::Raft).assert_safe());

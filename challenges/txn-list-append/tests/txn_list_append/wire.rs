@@ -1,4 +1,4 @@
-//! Tests that keys and elements of any size are returned unchanged.
+//! Tests that a node returns keys and list elements unchanged, even if they are very large integers.
 
 use std::time::Duration;
 
@@ -31,12 +31,15 @@ fn send_transactions(txns: &[&str]) -> Vec<String> {
             replies.push(from_node.recv().await.expect("every request is answered"));
         }
         node.abort();
+        // Omit the reply to `init`.
         replies.split_off(1)
     };
     let runtime = runtime.expect("a runtime");
     runtime.block_on(LocalSet::new().run_until(scenario))
 }
 
+/// The large keys are 2^64 and 2^64 + 1, and the large elements are 2^65 + 1 and 2^53 + 1. An `f64` cannot tell these
+/// keys apart, and would round these elements.
 #[test]
 fn large_keys_and_elements_are_preserved_exactly() {
     let replies = send_transactions(&[

@@ -2,8 +2,8 @@
 
 use glomers::prelude::*;
 
-/// An integer that fits in 64 bits, signed or unsigned. Larger integers are rejected, because the runtime parses
-/// them as floats, which could make two distinct integers equal.
+/// An integer that fits in an `i64` or a `u64`. Larger integers are rejected, because the JSON parser converts them to
+/// floats, and two distinct integers could round to the same float.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "Value", into = "i128")]
 pub struct Integer(i128);

@@ -1,4 +1,4 @@
-//! The operations of a transaction, and their execution.
+//! Defines and executes micro-operations, the individual reads and writes in a transaction.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,18 +13,20 @@ pub enum MicroOp {
     Read {
         /// The register.
         key: Key,
-        /// The value read. It is `None` in a request, and for a register that was never written.
+        /// The result of the read. It is `None` in a request. In a reply, `None` means that the register was never
+        /// written.
         value: Option<Integer>,
     },
     /// Overwrites a register.
     Write {
         /// The register.
         key: Key,
-        /// Its new value.
+        /// The register's new value.
         value: Integer,
     },
 }
 
+/// The JSON form of a micro-operation.
 type Triple = (Function, Key, Option<Integer>);
 
 #[derive(Serialize, Deserialize)]
@@ -42,7 +44,7 @@ impl TryFrom<Triple> for MicroOp {
         match (function, value) {
             (Function::Read, value) => Ok(Self::Read { key, value }),
             (Function::Write, Some(value)) => Ok(Self::Write { key, value }),
-            // Reject null, because a read already returns null for a register that was never written.
+            // A register that holds null would be indistinguishable from a register that was never written.
             (Function::Write, None) => Err("cannot write null"),
         }
     }

@@ -1,8 +1,10 @@
-//! The hardened solution. A transaction's *write set* is its last write to each register. Nodes send each other their
-//! new write sets in periodic rounds, and send the earlier ones again to a node that has restarted.
+//! The hardened solution to the `txn-rw-register` workload. This solution tolerates node restarts.
 //!
-//! The state of a node depends only on the *set* of write sets that it has received, because each register holds
-//! the value with the latest timestamp. Three properties follow:
+//! A transaction's *write set* contains its last write to each register. In periodic rounds, nodes send each other
+//! their new write sets. A node that has restarted also receives the older write sets again.
+//!
+//! Each register holds the value with the latest timestamp, so a node's state depends only on which write sets it has
+//! received. Three properties follow:
 //!
 //! * Nodes with the same write sets have the same values, regardless of the order of arrival.
 //! * A transaction sees each write set entirely or not at all. If T2 reads one of T1's writes, then T2 also sees T1's
@@ -29,8 +31,8 @@ use crate::hardened::timestamp::{Clock, Timestamp};
 use crate::steps::write_sets::write_set;
 use crate::{Key, MicroOp, Write};
 
-/// The default time between two replication rounds. Two nodes then exchange about 40 messages per second,
-/// regardless of the number of transactions.
+/// The default time between two replication rounds. At this interval, a cluster of two nodes sends about 40 messages
+/// per second, regardless of the number of transactions.
 pub const ROUND_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A request from a client or another node.
@@ -39,7 +41,7 @@ pub const ROUND_INTERVAL: Duration = Duration::from_millis(50);
 pub enum Request {
     /// Executes a transaction.
     Txn {
-        /// Its reads and writes, in order.
+        /// The transaction's reads and writes, in order.
         txn: Vec<MicroOp>,
     },
     /// Carries write sets from other nodes.
@@ -57,10 +59,11 @@ pub enum Reply {
     },
 }
 
-/// The writes of a transaction: the unit that nodes exchange.
+/// The writes of one transaction. Nodes replicate them as a unit.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct WriteSet {
-    /// The transaction's commit time, from its node's hybrid logical clock, in microseconds since the Unix epoch.
+    /// The transaction's commit time, in microseconds since the Unix epoch. It comes from the hybrid logical clock of
+    /// the node that executed the transaction.
     at: u64,
     /// The last value written to each register.
     writes: Vec<Write>,
@@ -71,7 +74,7 @@ impl Item for WriteSet {
 
     /// Returns the keys of the written registers. The `dissemination` crate stops sending this write set once newer
     /// write sets from the same node have overwritten all of these registers. A node that never received this write set
-    /// gets the newer ones instead, and still sees only complete write sets.
+    /// gets the newer write sets instead, so it never sees a partial transaction.
     fn keys(&self) -> Vec<Key> {
         self.writes.iter().map(|(key, _)| *key).collect()
     }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::hardened::timestamp::Timestamp;
 use crate::{Integer, Key, Write};
 
-/// The maximum number of registers that a node reports for display in the run visualizations.
+/// The maximum number of registers that a node reports to the test harness for display.
 const MAX_DISPLAYED_REGISTERS: usize = 12;
 
 /// The latest value of each register, with its timestamp.
@@ -44,15 +44,15 @@ impl Store {
         }
     }
 
-    /// Overwrites registers unconditionally, so the last write to arrive wins. The lesson steps without a clock use
-    /// this method, so it stores a placeholder timestamp.
+    /// Overwrites registers unconditionally, so the last write to arrive wins. This method is for the lesson's early
+    /// implementations, which have no clock. It therefore stores a placeholder timestamp.
     pub(crate) fn overwrite(&mut self, writes: &[Write]) {
         let writes = writes.iter();
         self.0
             .extend(writes.map(|&(key, value)| (key, (Timestamp::default(), value))));
     }
 
-    /// Reports the most recently written registers for display in the run visualizations.
+    /// Reports the most recently written registers to the test harness, which displays them.
     pub(crate) fn report_state(&self, cx: &Context) {
         cx.show(|| DisplayState {
             registers: self.most_recently_written(MAX_DISPLAYED_REGISTERS),
@@ -90,8 +90,8 @@ mod tests {
         assert_eq!(Store::default().read(1.into()), None);
     }
 
-    /// This also checks that a tie between two nodes' timestamps is broken the same way on all nodes and for all
-    /// registers.
+    /// Three of the write sets have the same time, 2. The test therefore also checks that such ties are broken
+    /// consistently, for every register and every delivery order.
     #[test]
     fn reordered_and_duplicated_write_sets_yield_the_same_state() {
         let write_sets = [

@@ -6,13 +6,13 @@ use std::time::Duration;
 use dissemination::Origin;
 use glomers::Context;
 
-/// The timestamp of a transaction. No two transactions have the same one.
+/// The timestamp of a transaction. Timestamps are unique.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp {
-    /// A reading of the node's [`Clock`]. Between two restarts, a node never uses the same reading twice.
+    /// A reading of the node's [`Clock`]. Readings are unique on each node until that node restarts.
     pub(crate) time: u64,
-    /// The node that executed the transaction, and its incarnation (which changes on restart). This field breaks ties
-    /// between equal clock readings.
+    /// The node that executed the transaction, and the node's incarnation (a number that changes on every restart).
+    /// This field breaks ties between equal clock readings.
     pub(crate) origin: Origin,
 }
 
@@ -30,7 +30,8 @@ impl Default for Timestamp {
 }
 
 impl Timestamp {
-    /// Returns the timestamp of a node's transaction, assuming that nodes never restart.
+    /// Returns the timestamp of a transaction that `node` executed at `time`. The incarnation is always 0, so these
+    /// timestamps are unique only if nodes never restart.
     pub(crate) fn for_node(time: u64, node: &str, cx: &Context) -> Self {
         let node = cx.nodes().iter().position(|id| **id == *node);
         let origin = Origin {
@@ -41,18 +42,20 @@ impl Timestamp {
     }
 }
 
-/// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014). It is ahead of every timestamp that
-/// this node has seen, and it is never behind the wall clock.
+/// A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014).
 ///
-/// The first property makes it a Lamport clock, which is sufficient for isolation. The second property makes the
-/// transaction order follow real time, as users expect. Without the second property, the clock would only count
-/// transactions, so after a partition the busier side would overwrite even later writes from the other side. A
-/// restarted node would count from zero, and its writes would lose until it heard from another node.
+/// Like a Lamport clock, it is ahead of every timestamp that this node has seen. That alone is enough for transaction
+/// isolation.
+///
+/// The clock is also never behind the wall clock, so that the order of transactions follows real time, as users expect.
+/// A plain Lamport clock only counts transactions, which causes two problems. After a partition, writes from the busier
+/// side would overwrite more recent writes from the other side. A restarted node would count from zero, so older writes
+/// would overwrite its new writes until it heard from another node.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
-    /// The latest time that was returned or observed, in microseconds since the Unix epoch. Each transaction adds at
-    /// least one microsecond. That does not push the clock ahead of the wall clock, because a node executes less than
-    /// one transaction per microsecond.
+    /// The latest time that `tick` returned or `observe` received, in microseconds since the Unix epoch. Each tick
+    /// advances this time by at least one microsecond. Ticks alone cannot outrun the wall clock, because a node needs
+    /// more than a microsecond per transaction.
     last: Cell<u64>,
 }
 

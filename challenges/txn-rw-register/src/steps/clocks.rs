@@ -1,7 +1,7 @@
-//! Step 5: order transactions with a hybrid logical clock, so that the later of two writes wins. Such a clock is a
-//! Lamport clock that also keeps up with the wall clock.
+//! Step 5 of the lesson: order transactions with a hybrid logical clock, which is a Lamport clock that also keeps up
+//! with the wall clock. Of two conflicting writes, the more recent one now wins.
 //!
-//! Each transaction that writes still costs two messages per peer: the writes and their acknowledgement.
+//! As in step 4, each write transaction costs two messages per peer: one with the writes, and an acknowledgement.
 
 use glomers::prelude::*;
 
@@ -11,7 +11,7 @@ use crate::hardened::timestamp::Clock;
 use crate::steps::counters::{apply_remote, commit_at};
 use crate::steps::node::{Install, Step};
 
-/// Replicates write sets with timestamps from a hybrid logical clock.
+/// Replicates the writes of each transaction, along with a timestamp from a hybrid logical clock.
 #[derive(Default)]
 pub struct Clocks {
     clock: Clock,

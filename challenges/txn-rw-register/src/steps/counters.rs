@@ -1,7 +1,7 @@
-//! Step 4: order transactions with a Lamport clock, and let the greatest timestamp win.
+//! Step 4 of the lesson: order transactions with a Lamport clock (a counter), and let the greatest timestamp win.
 //!
-//! Replicas converge. But during a partition the clock advances faster on the busier side, so that side's earlier
-//! writes win over later writes from the other side.
+//! Replicas converge. But the clocks count transactions, so during a partition they advance faster on the side with
+//! more transactions. An old write from that side can then win over a more recent write from the other side.
 
 use glomers::prelude::*;
 
@@ -12,10 +12,11 @@ use crate::steps::node::{Install, Step};
 use crate::steps::write_sets::write_set;
 use crate::steps::writes::deliver_to_all;
 
-/// Replicates write sets with Lamport timestamps.
+/// Replicates the writes of each transaction, along with a Lamport timestamp.
 #[derive(Default)]
 pub struct Counters {
-    /// A hybrid logical clock. This step always passes it a wall-clock time of zero, which makes it a Lamport clock.
+    /// A `Clock` is a Lamport clock that also keeps up with the wall clock. This step disables that feature by always
+    /// passing a wall-clock time of zero.
     clock: Clock,
 }
 
@@ -29,8 +30,8 @@ impl Step for Counters {
     }
 }
 
-/// Commits a transaction's write set (its last write to each register) at the time that `next_time` returns, and sends
-/// the write set to all peers. Does nothing for a read-only transaction.
+/// Commits a transaction's write set (its last write to each register), and sends the write set to all peers.
+/// `next_time` supplies the commit time. Does nothing for a read-only transaction.
 pub(super) fn commit_at(
     next_time: impl FnOnce() -> u64,
     writes: Vec<Write>,
@@ -45,8 +46,8 @@ pub(super) fn commit_at(
     }
 }
 
-/// Applies another node's write set. Also advances the clock, so that any transaction that reads these writes gets a
-/// later timestamp.
+/// Applies another node's write set. Also advances `clock`, so that this node's future transactions get later
+/// timestamps than these writes.
 pub(super) fn apply_remote(clock: &Clock, message: &Install, store: &mut Store, cx: &Context) {
     let time = message.at.unwrap_or_default();
     clock.observe(time);

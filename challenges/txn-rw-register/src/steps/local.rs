@@ -1,6 +1,6 @@
-//! Step 1: execute transactions on the node's own registers, and replicate nothing.
+//! Step 1 of the lesson: execute transactions on the node's own registers, and replicate nothing.
 //!
-//! **Wrong** with several nodes: no node sees the others' writes.
+//! **Wrong** if there are several nodes: a node never sees the writes of another node.
 
 use glomers::prelude::*;
 

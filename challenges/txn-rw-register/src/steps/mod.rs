@@ -1,4 +1,5 @@
-//! The steps of the lesson, one file each. They implement [`Step`](node::Step).
+//! The steps of the lesson. Each step has its own module and implements [`Step`](node::Step). The module `node` holds
+//! the code that all steps share.
 
 pub mod clocks;
 pub mod counters;
@@ -7,5 +8,6 @@ pub mod node;
 pub mod write_sets;
 pub mod writes;
 
+// The former path of the `hardened` module, kept for backward compatibility.
 #[doc(hidden)]
 pub use crate::hardened as rounds;

@@ -1,4 +1,5 @@
-//! The node that steps 1 to 5 share. It executes transactions on its own registers.
+//! The node implementation that is common to the lesson's five steps. A node executes transactions on its own
+//! registers.
 
 use std::cell::RefCell;
 
@@ -8,7 +9,7 @@ use crate::hardened::micro_op::execute;
 use crate::hardened::store::Store;
 use crate::{MicroOp, Write};
 
-/// The part of a node that differs between steps: how writes are replicated, and which write wins.
+/// One step of the lesson. A step decides how writes are replicated, and which of two conflicting writes wins.
 pub trait Step: 'static {
     /// Commits the writes of a transaction that this node has executed. The writes are in program order, and may
     /// include several writes to one register.
@@ -20,15 +21,15 @@ pub trait Step: 'static {
     }
 }
 
-/// The message that carries writes from node to node.
+/// A message that asks another node to install (apply) writes.
 #[derive(Deserialize, Serialize)]
 #[serde(tag = "type", rename = "install")]
 pub struct Install {
-    /// The transaction's commit time on its node's logical clock. This is `None` in steps 1 to 3, which have no
-    /// clock.
+    /// The transaction's commit time, according to the sender's logical clock. It is `None` in steps 1 to 3, which have
+    /// no clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u64>,
-    /// The writes.
+    /// The writes to apply.
     pub writes: Vec<Write>,
 }
 

@@ -1,6 +1,7 @@
-//! Step 3: replicate all writes of a transaction together, as its write set.
+//! Step 3 of the lesson: replicate all writes of a transaction in one message. These writes are the transaction's
+//! *write set*.
 //!
-//! **Wrong**: replicas diverge if they receive two write sets in different orders.
+//! **Wrong**: if two replicas receive the same write sets in different orders, the replicas diverge.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +25,8 @@ impl Step for WriteSets {
     }
 }
 
-/// Returns the last write to each register. The earlier writes must not be replicated, or other nodes could read values
-/// that the transaction later overwrote.
+/// Returns a transaction's last write to each register. Its earlier writes must not be replicated, because other nodes
+/// could then read intermediate values.
 pub(crate) fn write_set(writes: Vec<Write>) -> Vec<Write> {
     let last_writes: BTreeMap<Key, Integer> = writes.into_iter().collect();
     last_writes.into_iter().collect()

@@ -1,4 +1,4 @@
-//! Step 2: replicate each write in its own message.
+//! Step 2 of the lesson: replicate each write in its own message.
 //!
 //! **Wrong**: other nodes can see part of a transaction, including intermediate values that the transaction later
 //! overwrites.
@@ -21,8 +21,8 @@ impl Step for Writes {
     }
 }
 
-/// Sends these writes to each peer in one message, and retries until that peer acknowledges the message. `commit_time`
-/// is the transaction's logical time, or `None` in a step that has no clock.
+/// Sends each peer one message that contains `writes`, and retries until the peer acknowledges the message.
+/// `commit_time` is the transaction's logical time, or `None` if the calling step has no clock.
 pub(super) fn deliver_to_all(commit_time: Option<u64>, writes: &[Write], cx: &Context) {
     for node in cx.peers() {
         let writes = writes.to_vec();

@@ -1,5 +1,5 @@
-//! Runs the solutions and the steps of the lesson against the adversary, a fault injector that watches the run to
-//! choose its targets.
+//! Runs several node implementations against the adversary, a fault injector that watches the run to choose its
+//! targets. An implementation is called a *strategy*, and is selected by a `Variant`.
 
 use eddy_bench::simulation::{Configuration, FaultKind, Run, Swarm, secs};
 use glomers::Context;
@@ -15,6 +15,7 @@ use crate::transaction::Transactions;
 fn swarm() -> Swarm {
     crate::swarm::swarm()
         .clients_per_node(1..=1)
+        // Each run lasts 6 s, and its last second has no faults.
         .time_limit(secs(6), secs(1))
         .without(&[FaultKind::Kill])
 }
@@ -36,6 +37,7 @@ fn assert_stays_read_atomic(scenario: impl Fn(&Configuration) -> Run + Sync) {
 
 #[test]
 fn rounds_strategy_is_read_atomic() {
+    // `swarm::run` uses the `Rounds` strategy.
     assert_stays_read_atomic(crate::swarm::run);
 }
 
@@ -59,6 +61,7 @@ fn adversary_finds_divergence_in_write_sets_strategy() {
     assert_finds(swarm(), |config| {
         let run = run_step(config, Variant::WriteSets);
         assert!(run.failure().is_none(), "{:?}", run.failure());
+        // `final_state` returns an error if the final reads disagree.
         final_state(&Transactions::from_history(run.history())).is_err()
     });
 }

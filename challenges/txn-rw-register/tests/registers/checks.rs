@@ -1,8 +1,9 @@
-//! Checks for anomalies that the workload's checker cannot detect.
+//! Finds anomalies that the workload's standard checker cannot detect.
 //!
-//! A register does not keep its earlier values. If no read separates two writes, the history does not show which came
-//! first, so the checker cannot order them. But reading every register at the end reveals the final write to each
-//! register, and that write must have followed all other writes to the register.
+//! A register does not keep its earlier values. If no read separates two writes, the history does not show which write
+//! came first, so the standard checker cannot order them. The checks in this module also use the *final reads*, which
+//! read every register at the end of a run. The final reads reveal each register's last write, which must have followed
+//! all other writes to that register.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,8 +45,11 @@ pub fn final_state(transactions: &Transactions) -> Result<FinalState, String> {
         .collect())
 }
 
-/// Finds Adya's G0, a cycle of transactions in which each one's write is overwritten by the next. *Read uncommitted*
-/// forbids it. Returns the indexes of the transactions on or after such a cycle, or `None` if there is no cycle.
+/// Finds a write cycle (Adya's G0), in which each transaction overwrites a write of the previous transaction. Even
+/// *read uncommitted* forbids such a cycle.
+///
+/// Returns the indexes of all transactions that are part of a cycle or reachable from one. Returns `None` if there is
+/// no cycle.
 pub fn find_write_cycle(transactions: &Transactions, state: &FinalState) -> Option<Vec<usize>> {
     let mut successors = vec![Vec::new(); transactions.all.len()];
     let mut in_degrees = vec![0_usize; transactions.all.len()];
@@ -78,9 +82,9 @@ pub fn find_write_cycle(transactions: &Transactions, state: &FinalState) -> Opti
     (!remaining.is_empty()).then_some(remaining)
 }
 
-/// Finds fractured reads, in which a transaction sees one write of another transaction but misses another of its
-/// writes. *Read atomic* always forbids this. *Monotonic atomic view* forbids it only if the read that misses a write
-/// comes after the read that sees one.
+/// Finds fractured reads, in which a reader sees some of a transaction's writes but misses others. *Read atomic*
+/// forbids all fractured reads. *Monotonic atomic view* is weaker: the reader may miss a write as long as it has not
+/// yet seen any write of that transaction.
 pub fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
     let mut anomalies = Vec::new();
     for transaction in &transactions.all {
@@ -103,15 +107,14 @@ pub fn find_fractured_reads(transactions: &Transactions) -> Vec<String> {
     anomalies
 }
 
-/// Returns whether `value`, which was read from register `key`, is certainly older than `writer`'s write to that
-/// register. That is the case if `value` is `None` (the register was still empty), or if `writer` itself read `value`
-/// before writing.
+/// Returns whether `value` is certainly older than the value that `writer` wrote to register `key`. That is the case if
+/// `value` is `None` (the register was still empty), or if `writer` itself read `value` before writing.
 fn predates_write(writer: &Transaction, key: i64, value: Option<i64>) -> bool {
     value.is_none() || writer.reads.get(&key) == Some(&value)
 }
 
-/// Finds violations of last-write-wins: a register's final value comes from a write that was acknowledged more than
-/// `tolerance` before another write to that register was invoked.
+/// Finds violations of last-write-wins, in which a register's final value comes from an earlier write although a later
+/// write succeeded. A write counts as earlier if it completed more than `tolerance` before the other write was invoked.
 pub fn find_lost_writes(
     transactions: &Transactions,
     state: &FinalState,
@@ -174,7 +177,8 @@ mod tests {
         assert!(final_state(&Transactions::default()).is_err());
     }
 
-    /// Two transactions write to two registers, and each transaction wins on a different register.
+    /// Two transactions each write to registers 1 and 2. There is a cycle if the registers end up with values from
+    /// different transactions.
     #[test]
     fn final_state_reveals_write_cycle() {
         let write_both = |value| txn(&[], &[(1, value), (2, value)]);

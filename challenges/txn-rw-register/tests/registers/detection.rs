@@ -1,5 +1,6 @@
-//! Tests the additional checks in module `checks`. They must catch broken nodes even if the workload's checker
-//! accepts those nodes at the requested isolation level. Some steps of the lesson also serve as broken nodes.
+//! Tests that the checks in module `checks` catch broken nodes. These checks supplement the workload's checker, which
+//! misses some violations of the requested isolation level. The broken nodes come from module `mutants` and from the
+//! lesson's deliberately wrong steps.
 
 use eddy_bench::net::Latency;
 use eddy_bench::simulation::{Load, Simulation, for_each_seed, ms, secs};
@@ -12,9 +13,10 @@ use crate::load::{assert_model, txn_load};
 use crate::mutants::DirtyWrites;
 use crate::transaction::Transactions;
 
-/// When the workload's checker is asked for monotonic atomic view, it looks only for the anomalies that read committed
-/// forbids. It therefore detects a partially visible transaction only if that transaction writes a register twice. The
-/// transactions here never do, so the checker accepts the run, and only `find_fractured_reads` reports it.
+/// Monotonic atomic view forbids partially visible transactions. However, for that model the workload's checker looks
+/// only for violations of read committed. It notices a partially visible transaction only if the transaction writes the
+/// same register twice. No transaction here does that, so the checker accepts the run. Only `find_fractured_reads`
+/// reports the anomaly.
 #[test]
 fn partial_transactions_are_detected() {
     for_each_seed(|seed| {
@@ -29,6 +31,7 @@ fn partial_transactions_are_detected() {
             .latency(Latency::exponential(ms(50)))
             .run(load);
         run.assert_valid();
+        // The workload's checker also accepts the run as read atomic.
         assert_model(&run, "read-atomic");
         assert_ne!(
             find_fractured_reads(&Transactions::from_history(run.history())),
@@ -37,13 +40,13 @@ fn partial_transactions_are_detected() {
     });
 }
 
-/// The workload's checker can order two writes to a register only if the second writer read the first value.
-/// `find_write_cycle` uses the final state instead.
+/// The workload's checker knows the order of two writes to a register only if the second writer read the first writer's
+/// value. `find_write_cycle` needs no such read: it knows that a register's final value was written last.
 #[test]
 fn dirty_writes_are_detected() {
     for_each_seed(|seed| {
-        // Use few registers and few writes to each, so that many transactions conflict and many writes are the last one
-        // to their register.
+        // Use few registers, so that many transactions conflict. Allow few writes per register, so that a large share
+        // of the writes produce a final value.
         let load = txn_load("read-uncommitted").key_count(3);
         let load = load.max_writes_per_key(3).max_txn_length(6);
         let run = Simulation::new(seed)

@@ -1,4 +1,5 @@
-//! Exhaustive search: explores every schedule (order of events) of a short run in a small cluster.
+//! An exhaustive search, which runs a few transactions on a small cluster under every possible schedule (order of
+//! events).
 
 use eddy_bench::simulation::explore::{Scope, explore};
 use eddy_bench::simulation::{Load, ms};
@@ -9,6 +10,7 @@ use txn_rw_register::Registers;
 /// One client writes two registers in each of its transactions, while another client reads both registers.
 #[test]
 fn reads_are_atomic_in_every_schedule() {
+    // Each schedule may contain one timeout. Long test runs, such as `make sim`, allow two timeouts.
     let scope = Scope::new().timeouts(1);
     let scope = scope.or_in_sim(|scope| scope.timeouts(2));
     let exploration = explore(&scope, |schedule| {

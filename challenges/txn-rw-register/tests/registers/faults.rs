@@ -1,5 +1,8 @@
-//! Tests every kind of fault. There must be no isolation anomaly during the fault, and all nodes must agree
-//! afterward.
+//! Tests the cluster under every kind of fault. No isolation anomaly may occur during a fault, and all nodes must agree
+//! on the data afterward.
+//!
+//! In the network statistics, `dropped` counts the messages that a partition blocked, and `lost` counts the messages
+//! that were lost at random.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -50,7 +53,8 @@ fn load() -> Load {
         .concurrency(10)
 }
 
-/// Asserts that every transaction succeeds, and that the later of two sequential writes wins.
+/// Asserts that every transaction succeeds, that isolation holds, and that no write is lost. A write is lost if an
+/// earlier, non-concurrent write wins over it.
 fn assert_totally_available(run: &Run) {
     assert_eq!(run.ok_fraction(), 1.0);
     let (transactions, state) = assert_read_atomic(run);
@@ -75,8 +79,8 @@ fn partition_does_not_affect_availability() {
     );
 }
 
-/// Gossip uses a star topology, so a random link is seldom in use. This test therefore cuts every link in each
-/// direction, two links at a time.
+/// Nodes gossip in a star topology, so most links are idle, and cutting a random link would seldom have an effect. This
+/// test therefore goes through all links, and cuts each direction separately. Two cuts are active at a time.
 #[test]
 fn one_way_cuts_do_not_affect_availability() {
     for_each_seed(|seed| {
@@ -129,17 +133,17 @@ fn pauses_do_not_affect_isolation() {
     run_with_faults(schedules, |run| run.pauses() > 2, assert_isolated);
 }
 
-/// A killed node loses the transactions that it has not replicated yet. No other node has seen any of their writes, so
-/// no partial transaction remains. The final reads of all nodes must agree, which shows that the restarted nodes have
-/// caught up.
+/// A killed node loses the transactions that it has not replicated yet. No partial transaction remains, because the
+/// other nodes have seen none of the lost writes. The final reads of all nodes must agree, which shows that the
+/// restarted nodes have caught up.
 #[test]
 fn nodes_converge_after_kills() {
     let schedules = || vec![Kill::one().every(secs(2))];
     run_with_faults(schedules, |run| run.kills() > 2, assert_isolated);
 }
 
-/// All nodes agree on the order of transactions even if their clocks differ. The write that is later in real time may
-/// lose, so this test does not check for lost writes.
+/// All nodes agree on the order of transactions even if their clocks differ. With skewed clocks, however, an earlier
+/// write may win over a later one, so this test does not check for lost writes.
 #[test]
 fn clock_skew_does_not_affect_isolation() {
     let schedules = || {

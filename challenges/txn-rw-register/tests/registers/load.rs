@@ -1,4 +1,4 @@
-//! The load and the assertions that all runs share.
+//! The client load and the assertions that are shared by the tests of this crate.
 
 use std::time::Duration;
 
@@ -13,11 +13,12 @@ use txn_rw_register::{ROUND_INTERVAL, Registers};
 use crate::checks::{FinalState, final_state, find_fractured_reads, find_write_cycle};
 use crate::transaction::{Transactions, read_all_txn};
 
-/// The number of registers that the final reads cover. It exceeds the number of registers that any test run writes.
+/// The number of registers that clients read at the end of a run. Every test writes fewer registers than this, so the
+/// reads see the entire state.
 const FINAL_READ_KEY_COUNT: i64 = 2500;
 
-/// Returns the challenge's load, to be checked against the consistency model `model`. At the end, every client reads
-/// all registers (the *final reads*).
+/// Returns the client load for the txn-rw-register workload. The run will be checked against the consistency model
+/// named `model`. At the end of the run, every client reads all registers (the *final reads*).
 pub fn txn_load(model: &str) -> Load {
     let reads = Invocation::new("txn", read_all_txn(FINAL_READ_KEY_COUNT));
     Load::of(workload::TxnRwRegister)
@@ -30,12 +31,12 @@ pub fn node(cx: &Context) -> Registers {
     Registers::new(cx, ROUND_INTERVAL)
 }
 
-/// Checks a run against a consistency model with the workload's checker.
+/// Runs the workload's checker on the history of `run`, using the consistency model named `model`.
 pub fn analysis(run: &Run, model: &str) -> TxnAnalysis {
     rw_register::check(run.history(), &[model.to_owned()])
 }
 
-/// Asserts that a run satisfies a consistency model, as far as the workload's checker can tell.
+/// Asserts that the workload's checker finds no violation of the consistency model named `model`.
 pub fn assert_model(run: &Run, model: &str) {
     let analysis = analysis(run, model);
     let explanation = || analysis.explanation().unwrap_or_default();
@@ -47,8 +48,8 @@ pub fn assert_model(run: &Run, model: &str) {
     );
 }
 
-/// Asserts that a run is read atomic and that all nodes converged, and returns its transactions and
-/// the final state.
+/// Asserts that a run satisfies read-atomic isolation, and that all nodes converged. Returns the run's transactions and
+/// the final state of the registers.
 pub fn assert_read_atomic(run: &Run) -> (Transactions, FinalState) {
     run.assert_valid();
     assert_model(run, "read-atomic");
@@ -76,6 +77,6 @@ pub fn assert_no_partial_transactions(run: &Run) -> (Transactions, FinalState) {
     (transactions, state)
 }
 
-/// The margin for comparing the times of two writes. It allows for a 1 ms resolution in each of three times: the wall
-/// clock, the invocation and the completion.
+/// The margin for deciding that one write happened before another. Three timestamps are involved, and each may be off
+/// by 1 ms: a node's wall clock reading, an invocation time and a completion time.
 pub const CLOCK_TOLERANCE: Duration = Duration::from_millis(3);

@@ -1,7 +1,11 @@
-//! Tests the transactional registers. Module [`official`] runs the challenges with their official options. Module
-//! [`faults`] injects every kind of fault, and module [`swarm`] injects random combinations of faults. Modules
-//! [`checks`] and [`detection`] cover anomalies that the workload's checker cannot detect, and module [`steps`] applies
-//! those checks to the steps of the lesson.
+//! Tests the solutions to the `txn-rw-register` workload.
+//!
+//! Module [`official`] runs challenges 6a to 6c with the options that Fly.io specifies. Module [`faults`] injects every
+//! kind of fault, and module [`swarm`] injects random combinations of faults.
+//!
+//! The workload's checker misses some anomalies, so module [`checks`] defines additional checks. Module [`detection`]
+//! tests that these checks catch broken nodes. Module [`steps`] runs the checks on each implementation that the lesson
+//! (`README.md`) presents.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]

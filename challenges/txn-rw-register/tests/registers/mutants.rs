@@ -1,10 +1,11 @@
-//! A deliberately broken node whose anomalies the workload's checker cannot detect.
+//! A deliberately broken node. It causes anomalies that the workload's checker cannot detect.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use glomers::prelude::*;
 
+/// The reads and writes of a transaction, as `(function, key, value)`. The function is `"r"` or `"w"`.
 type MicroOps = Vec<(String, i64, Option<i64>)>;
 
 /// A request from a client.
@@ -21,7 +22,8 @@ pub enum Reply {
     TxnOk { txn: MicroOps },
 }
 
-/// A single node that interleaves transactions and applies each write immediately, which allows dirty writes.
+/// A node that allows dirty writes: it interleaves concurrent transactions, and applies each write without waiting for
+/// the commit. It is meant for a one-node cluster.
 #[derive(Default)]
 pub struct DirtyWrites(RefCell<BTreeMap<i64, i64>>);
 

@@ -1,5 +1,5 @@
-//! Tests challenges 6a to 6c with their official options, and checks the results against this project's performance
-//! targets.
+//! Runs Fly.io's challenges 6a to 6c with their official test options, and checks the results against this project's
+//! performance targets.
 
 use eddy_bench::nemesis::{Fault, Partition};
 use eddy_bench::seed::Seed;
@@ -8,7 +8,8 @@ use eddy_bench::simulation::{Run, Simulation, for_seeds, secs};
 use crate::checks::find_lost_writes;
 use crate::load::{CLOCK_TOLERANCE, analysis, assert_model, assert_read_atomic, node, txn_load};
 
-/// Runs the official load: two clients per node, and a thousand transactions per second.
+/// Runs the official load: two clients per node, and 1,000 transactions per second in total. `model` is the consistency
+/// model to check.
 fn run_official_load(seed: Seed, nodes: usize, has_partition: bool, model: &str) -> Run {
     let mut simulation = Simulation::new(seed).nodes(nodes, node);
     if has_partition {
@@ -18,12 +19,13 @@ fn run_official_load(seed: Seed, nodes: usize, has_partition: bool, model: &str)
     let load = txn_load(model).rate(1000.0).concurrency(2 * nodes);
     let run = simulation.run(load.time_limit(secs(20)));
     assert_eq!(run.ok_fraction(), 1.0);
+    // The run should have about 20,000 transactions, each with two history entries.
     assert!(run.history().len() > 30_000, "too few transactions");
     run
 }
 
-/// Challenge 6a asks for read uncommitted. A single node executes one transaction after the other,
-/// which is strictly serializable.
+/// Challenge 6a requires only read uncommitted. However, a single node executes transactions one at a time, so its
+/// histories are strictly serializable.
 #[test]
 fn single_node_is_strictly_serializable() {
     for_seeds(1, |seed| {
@@ -33,7 +35,7 @@ fn single_node_is_strictly_serializable() {
     });
 }
 
-/// Covers the first part of challenge 6b, which has no partitions.
+/// Challenge 6b has one test without partitions and one with partitions. This is the test without partitions.
 #[test]
 fn two_nodes_converge_within_the_message_budget() {
     for_seeds(1, |seed| {
@@ -48,8 +50,8 @@ fn two_nodes_converge_within_the_message_budget() {
     });
 }
 
-/// Covers the second part of challenge 6b, challenge 6c, and monotonic atomic view, which is one level stronger than
-/// challenge 6c requires.
+/// Runs the partition tests of challenge 6b (read uncommitted) and challenge 6c (read committed). Also checks monotonic
+/// atomic view, which is the next stronger consistency model.
 #[test]
 fn partition_affects_neither_availability_nor_atomicity() {
     for model in [
@@ -60,7 +62,7 @@ fn partition_affects_neither_availability_nor_atomicity() {
         for_seeds(1, |seed| {
             let run = run_official_load(seed, 2, true, model);
             let (transactions, state) = assert_read_atomic(&run);
-            assert!(run.net().dropped > 0, "the partition never cut anything");
+            assert!(run.net().dropped > 0, "the partition dropped no messages");
             assert!(run.messages_per_op() <= 0.1, "{}", run.messages_per_op());
             // Each client always uses the same node in this test, so the session guarantees hold as well.
             assert_model(&run, "strong-session-read-committed");
@@ -72,8 +74,8 @@ fn partition_affects_neither_availability_nor_atomicity() {
     }
 }
 
-/// No system that stays available under a partition can prevent these anomalies. The test also shows that the
-/// checker detects them.
+/// No system that stays available during a partition can prevent lost updates or write skew (`G2-item`). This test
+/// shows that both anomalies occur, and that the checker detects them.
 #[test]
 fn lost_updates_and_write_skew_are_possible() {
     for_seeds(1, |seed| {

@@ -1,4 +1,7 @@
-//! Tests the one-file solution. `EDDY_SEEDS=200` runs these tests on more seeds.
+//! Tests the simple solution, `Variant::Simple`.
+//!
+//! The first argument of `for_seeds` and `for_each` is the default number of seeds. To run more seeds, set
+//! `EDDY_SEEDS`, for example to 200.
 
 use eddy_bench::nemesis::{Fault, Partition};
 use eddy_bench::simulation::{FaultKind, Simulation, Swarm, for_seeds, ms, secs};
@@ -15,7 +18,7 @@ fn node(cx: &Context) -> AnyNode {
     Variant::Simple.node(cx)
 }
 
-/// This test also shows that a transaction reads its own writes, because strict serializability implies that.
+/// Strict serializability implies that a transaction reads its own writes, so this test covers that property too.
 #[test]
 fn single_node_is_strictly_serializable() {
     for_seeds(1, |seed| {
@@ -54,6 +57,7 @@ fn reads_are_atomic_under_random_non_crash_faults() {
         .latency_up_to(ms(200))
         .without(&[FaultKind::Kill]);
     swarm.for_each(3, |config| {
+        // Use the concurrency, rate and duration of this random configuration.
         let load = config.load_like(txn_load("monotonic-atomic-view"));
         let simulation = config.simulation().nodes(config.nodes, node);
         assert_no_partial_transactions(&simulation.run(load));

@@ -1,4 +1,4 @@
-//! Tests what each step of the lesson achieves, and how it fails.
+//! Tests what each step of the txn-rw-register lesson achieves, and how it fails. Each step is a `Variant`.
 
 use eddy_bench::net::Latency;
 use eddy_bench::seed::Seed;
@@ -10,7 +10,8 @@ use crate::checks::{final_state, find_fractured_reads, find_lost_writes};
 use crate::load::{CLOCK_TOLERANCE, analysis, assert_model, assert_read_atomic, txn_load};
 use crate::transaction::Transactions;
 
-/// Runs a strategy with message reordering and with transactions of up to eight operations.
+/// Runs one step of the lesson in a simulation. Random latencies reorder the messages, and each transaction has up to
+/// eight micro-operations.
 fn run(seed: Seed, nodes: usize, strategy: Variant) -> Run {
     let load = txn_load("read-uncommitted").max_txn_length(8);
     let run = Simulation::new(seed)
@@ -61,6 +62,7 @@ fn later_write_wins_with_hybrid_clocks_but_not_with_counters() {
     for_seeds(1, |seed| {
         for (step, later_write_wins) in [(Variant::Counters, false), (Variant::Clocks, true)] {
             let (transactions, state) = assert_read_atomic(&run(seed, 3, step));
+            // A write counts as lost if an earlier write to the same key wins, and becomes the final value.
             let lost_writes = find_lost_writes(&transactions, &state, CLOCK_TOLERANCE);
             assert_eq!(
                 lost_writes.is_empty(),

@@ -1,4 +1,4 @@
-//! Swarm tests: many short runs, each with a cluster, a network and faults that are generated from a seed.
+//! Swarm tests, which consist of many short runs. Each run generates its cluster, network and faults from a seed.
 
 use eddy_bench::simulation::{Configuration, Run, Swarm, ms};
 use eddy_bench::workload;
@@ -14,6 +14,7 @@ pub fn swarm() -> Swarm {
 }
 
 pub fn run(config: &Configuration) -> Run {
+    // The nodes replicate their writes in rounds, one round per interval.
     let round_interval = ms(config.rng().random_range(1..500));
     config
         .simulation()
@@ -21,6 +22,7 @@ pub fn run(config: &Configuration) -> Run {
             Registers::new(cx, round_interval)
         })
         .note(format_args!("rounds of {round_interval:?}"))
+        // Use the given workload, with the generated client count, rate and time limit.
         .run(config.load_like(txn_load("monotonic-atomic-view")))
 }
 

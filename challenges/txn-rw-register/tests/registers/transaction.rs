@@ -13,17 +13,17 @@ pub struct Transaction {
     pub invoked_at: Duration,
     /// Time of the successful reply, or `None` if the outcome is unknown.
     pub completed_at: Option<Duration>,
-    /// The values of its external reads: the first read of each register that the transaction has not yet written. A
-    /// value is `None` if the register was empty.
+    /// The value of each external read, by register. A read is external if it is the transaction's first access to that
+    /// register. The value is `None` if the register was empty.
     pub reads: BTreeMap<i64, Option<i64>>,
-    /// The last write to each register.
+    /// The last value that the transaction wrote to each register.
     pub writes: BTreeMap<i64, i64>,
-    /// Whether it is one of the final reads of all registers.
+    /// Whether this is a final read: a transaction that reads all registers at the end of the test.
     pub is_final: bool,
 }
 
 impl Transaction {
-    /// Returns the transaction, or `None` if it definitely failed.
+    /// Builds a transaction from its invocation and completion. Returns `None` if the transaction definitely failed.
     fn from_operations(invocation: &Operation, completion: Option<&Operation>) -> Option<Self> {
         let ok_completion = completion.filter(|completion| completion.kind == Kind::Ok);
         if completion.is_some_and(|completion| completion.kind == Kind::Fail) {
@@ -47,7 +47,7 @@ impl Transaction {
                     let value = value.as_int().expect("a value is an integer");
                     transaction.writes.insert(key, value);
                 }
-                // The reads of an unanswered transaction are unknown.
+                // Record a read only if the transaction succeeded, because otherwise the value is unknown.
                 (_, value) if ok_completion.is_some() && !transaction.writes.contains_key(&key) => {
                     transaction.reads.entry(key).or_insert(value.as_int());
                 }
@@ -58,7 +58,7 @@ impl Transaction {
     }
 }
 
-/// The transactions of a history, without those that failed.
+/// All transactions in a history that were committed, or may have been.
 #[derive(Debug, Default)]
 pub struct Transactions {
     pub all: Vec<Transaction>,

@@ -1,9 +1,9 @@
-//! Step 5, the solution: a node picks a random *incarnation* number every time it starts, so it does not need to
-//! remember which IDs it issued before a restart.
+//! Step 5 of the lesson, and the final solution. A node picks a random *incarnation* number every time it starts, so it
+//! does not need to remember which IDs it issued before a restart.
 //!
 //! An ID consists of a timestamp and an *issuer*, which combines the node's index with its incarnation number. Issuers
 //! are distinct, apart from the negligible chance that a node picks the same number twice. No issuer uses a timestamp
-//! twice, so IDs are unique without any coordination. DESIGN.md derives the width of each part.
+//! twice, so IDs are unique without any coordination. `DESIGN.md` explains how many bits each part needs.
 
 use glomers::prelude::*;
 
@@ -19,7 +19,8 @@ const INCARNATION_BITS: u32 = 48;
 pub struct UniqueIds {
     /// The node's index in the high bits, and its incarnation number in the low bits.
     issuer: u64,
-    /// The timestamp of the last ID: milliseconds since the Unix epoch, followed by a per-millisecond counter.
+    /// The timestamp of the last ID. The high bits hold the milliseconds since the Unix epoch, and the low bits hold a
+    /// per-millisecond counter.
     last_timestamp: Cell<u64>,
 }
 
@@ -36,8 +37,8 @@ impl UniqueIds {
             .ok_or_else(|| {
                 Error::abort(format!("{} is not among the first 65,536 nodes", cx.id()))
             })?;
-        // A crashed node has lost its memory, and its clock may have jumped backward. Only a random
-        // number distinguishes its incarnations.
+        // The incarnation number must be random. A restarted node cannot use a counter, because it has lost its memory.
+        // It cannot use the time either, because its clock may have jumped backward.
         let incarnation = cx.rng().random_range(0..1_u64 << INCARNATION_BITS);
         let issuer = (node_index as u64) << INCARNATION_BITS | incarnation;
         Ok(Self {

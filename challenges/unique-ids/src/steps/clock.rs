@@ -1,7 +1,7 @@
-//! Step 3: use the wall clock instead of a counter, because a counter starts over after a restart and the clock does
-//! not.
+//! Step 3 of the lesson: use the wall clock instead of a counter. Unlike a counter, the clock does not start over when
+//! a node restarts.
 //!
-//! **Wrong**: two requests in the same millisecond get the same ID.
+//! This step is **wrong**: if a node receives two requests in the same millisecond, both get the same ID.
 
 use glomers::prelude::*;
 

@@ -1,6 +1,6 @@
-//! Step 1: a counter.
+//! Step 1 of the lesson: generate IDs with a counter.
 //!
-//! **Wrong**: all nodes issue the same IDs.
+//! This step is **wrong**: every node counts from 1, so all nodes issue the same IDs.
 
 use glomers::prelude::*;
 

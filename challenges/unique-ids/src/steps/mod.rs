@@ -1,10 +1,12 @@
-//! The steps of the lesson, one file each. They run in a [`StepNode`](node::StepNode).
+//! The crate's README is a lesson, and this module contains its early steps. Each step is a way to generate IDs, and
+//! [`StepNode`](node::StepNode) turns a step into a node.
 
 pub mod clock;
 pub mod count;
 pub mod node;
 pub mod timestamp;
 
+// The two re-exports below keep old import paths working.
 #[doc(hidden)]
 pub use crate::hardened as incarnation;
 

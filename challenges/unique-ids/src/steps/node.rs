@@ -1,4 +1,5 @@
-//! The client protocol, and the node that the early steps share.
+//! Defines the client protocol and `StepNode`, a node that the lesson's early steps share. (The lesson is the crate's
+//! README.)
 
 use glomers::prelude::*;
 
@@ -36,6 +37,7 @@ impl<S: Step> Node for StepNode<S> {
 
     async fn handle(&self, Request::Generate: Request, cx: &Context) -> Result<Reply> {
         let id = self.0.generate(cx);
+        // Report the node's state to the test harness, which displays it.
         cx.show(|| json!({ "last": id }));
         Ok(Reply::GenerateOk { id })
     }

@@ -1,6 +1,7 @@
-//! Step 4: a monotonic timestamp, which increases even if the clock stands still or jumps backward.
+//! Step 4 of the lesson: use a monotonic timestamp, which increases even if the clock stands still or jumps backward.
 //!
-//! **Wrong** if a node restarts after its clock has jumped backward, because the last timestamp was only in memory.
+//! This step is **wrong** if a node restarts after its clock has jumped backward. The restarted node has forgotten its
+//! last timestamp, so it can issue the same timestamps again.
 
 use glomers::prelude::*;
 

@@ -1,5 +1,5 @@
-//! Tests the solution and the lesson's steps against the adversary,
-//! a nemesis that watches the traffic and attacks the node in charge.
+//! Tests the ID strategies against the *adversary*, a nemesis that watches the traffic to choose its faults. A
+//! *strategy* is one of the ways to generate IDs that the lesson presents.
 
 use eddy_bench::simulation::{FaultKind, secs};
 use glomers::Context;
@@ -7,7 +7,8 @@ use unique_ids::Strategy;
 
 use crate::attack::{Traffic, assert_survives};
 
-/// Runs a step against the adversary in random test configurations (a *swarm*), and asserts that its IDs are unique.
+/// Runs `strategy` against the adversary, and asserts that all generated IDs are unique. The test configurations come
+/// from a *swarm*, which generates them at random. Each run lasts 6 s, and the last second is free of faults.
 fn assert_step_survives(step: Strategy, excluded_faults: &[FaultKind]) {
     let swarm = crate::swarm()
         .rate(50.0..=100.0)

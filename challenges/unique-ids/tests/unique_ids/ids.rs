@@ -1,4 +1,4 @@
-//! Tests that IDs are unique and sort by time, under any clock and any number of restarts.
+//! Tests that IDs are unique and sort by time, regardless of clock jumps and restarts.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::JoinHandle;
 use unique_ids::UniqueIds;
 
-/// A running node with a clock that the test sets.
+/// A running node whose wall clock is controlled by the test.
 struct TestNode {
     node_id: String,
     clock: Rc<Cell<Duration>>,
@@ -28,6 +28,7 @@ impl TestNode {
     async fn start(node: &str, seed: u64) -> Self {
         let (link, to_node, from_node) = Link::in_memory();
         let clock = Rc::new(Cell::new(Duration::ZERO));
+        // `Seams` holds the node's clock, random seed and logger.
         let seams = Seams {
             wall_clock: Rc::new({
                 let clock = Rc::clone(&clock);
@@ -80,7 +81,7 @@ fn run_in_virtual_time(test: impl AsyncFnOnce()) {
 }
 
 /// An ID has 32 hex digits: 12 for the time in milliseconds, 4 for a counter, 4 for the node's index, and 12 for the
-/// *incarnation*, a random number that the node picks every time it starts.
+/// *incarnation*. The incarnation is a random number that the node picks every time it starts.
 #[test]
 fn id_contains_time_count_and_node() {
     run_in_virtual_time(async || {
@@ -91,7 +92,7 @@ fn id_contains_time_count_and_node() {
         assert_eq!(
             first_id[..20],
             *"00001234567800000002",
-            "time, count and node"
+            "time, counter and node"
         );
         assert_eq!(second_id[..20], *"00001234567800010002");
         assert_eq!(
@@ -119,6 +120,7 @@ fn counter_overflow_carries_into_the_next_millisecond() {
     run_in_virtual_time(async || {
         let mut node = TestNode::start("n0", 1).await;
         let mut previous_id = node.generate(7).await;
+        // The counter has 16 bits, so 70,000 IDs make it overflow once.
         for _ in 0..70_000 {
             let id = node.generate(7).await;
             assert!(previous_id < id);
@@ -166,6 +168,7 @@ enum Action {
     Restart,
 }
 
+/// Generates schedules. Each element of a schedule is the index of a node and an action for that node.
 fn schedules() -> impl Strategy<Value = Vec<(usize, Action)>> {
     let generate = (0..50_u64).prop_map(|clock_ms| Action::Generate { clock_ms });
     let action = prop_oneof![4 => generate, 1 => Just(Action::Restart)];
@@ -175,8 +178,8 @@ fn schedules() -> impl Strategy<Value = Vec<(usize, Action)>> {
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(64) })]
 
-    /// All clock readings fall within 50 ms, so the same timestamps occur on several nodes and in several incarnations
-    /// of the same node.
+    /// Every clock reading is between 0 and 50 ms, so the same timestamps occur on several nodes and in several
+    /// incarnations of the same node.
     #[test]
     fn ids_are_unique_under_random_clocks_and_restarts(schedule in schedules(), seed in 0..1000_u64) {
         run_in_virtual_time(async || {

@@ -1,4 +1,4 @@
-//! Tests unique IDs in simulation: with the challenge's options, with clock skew, and with killed and paused nodes.
+//! Tests the unique ID generator in simulation, under partitions, clock skew, crashes and pauses.
 
 mod adversary;
 #[path = "../../../../tests/support/attack.rs"]
@@ -57,8 +57,9 @@ fn issued_ids(run: &Run) -> Vec<IssuedId<'_>> {
     ids.collect()
 }
 
-/// Asserts that IDs sort by real time across all nodes: if ID `a` was returned at least 2 ms before ID `b` was
-/// requested, then `a < b`. The margin allows for the 1 ms resolution of the two nodes' clocks.
+/// Asserts that the order of IDs follows real time across all nodes. If ID `a` was returned at least 2 ms before ID `b`
+/// was requested, then `a < b`. The margin is needed because the IDs may come from two different clocks, each with a
+/// resolution of 1 ms.
 fn assert_sorted_by_time(run: &Run) {
     let ids_by_invocation = issued_ids(run);
     let mut ids_by_completion: Vec<&IssuedId> = ids_by_invocation.iter().collect();
@@ -85,7 +86,7 @@ fn assert_sorted_by_time(run: &Run) {
     );
 }
 
-/// Runs challenge 2 with its official options.
+/// Uses the official test parameters of Fly.io's challenge 2, "Unique ID Generation".
 #[test]
 fn partition_does_not_affect_availability_or_order() {
     for_seeds(2, |seed| {
@@ -156,7 +157,8 @@ fn ids_sort_by_time_across_restarts() {
     });
 }
 
-/// A resumed node uses the current time for the requests that arrived during the pause.
+/// Some requests arrive while a node is paused. When the node resumes, it generates their IDs from the current time, so
+/// the IDs still sort by real time.
 #[test]
 fn paused_node_answers_in_order_after_resuming() {
     for_each_seed(|seed| {
@@ -174,7 +176,7 @@ fn paused_node_answers_in_order_after_resuming() {
 #[test]
 fn ids_are_unique_under_every_schedule() {
     let scope = Scope::new().crashes(1);
-    // Long test runs, such as `make sim`, explore a larger scope.
+    // Long test runs, such as `make sim`, allow two crashes.
     let scope = scope.or_in_sim(|scope| scope.crashes(2));
     let exploration = explore(&scope, |schedule| {
         let load = Load::of(workload::UniqueIds)
@@ -183,10 +185,11 @@ fn ids_are_unique_under_every_schedule() {
         let simulation = schedule.simulation().nodes(2, UniqueIds::new);
         simulation.run(load).assert_safe();
     });
+    // Check that the search ran every schedule.
     exploration.assert_exhausted();
 }
 
-/// Returns a swarm (a generator of random test configurations). It has no faults on the links between nodes, because
+/// Returns a swarm, which generates random test configurations. Faults on the links between nodes are left out, because
 /// the nodes do not communicate with each other.
 fn swarm() -> Swarm {
     Swarm::of(workload::UniqueIds)

@@ -1,4 +1,4 @@
-//! Tests that each step of the lesson succeeds and fails as the lesson describes.
+//! Tests that the steps of the lesson behave as the lesson describes. Each step is a `Strategy` for generating IDs.
 
 use eddy_bench::check::Verdict;
 use eddy_bench::nemesis::{ClockSkew, Fault};
@@ -36,7 +36,7 @@ fn with_restart_and_clock_skew(simulation: Simulation) -> Simulation {
 
 fn run(strategy: Strategy, add_faults: AddFaults, seed: Seed) -> Run {
     let simulation = Simulation::new(seed).nodes(3, move |cx: &Context| strategy.node(cx));
-    // Clients block on a crashed node, so sustaining the rate takes many clients.
+    // A client blocks while it waits for a crashed node, so the test needs many clients to sustain the request rate.
     add_faults(simulation).run(load().rate(1000.0).concurrency(300))
 }
 

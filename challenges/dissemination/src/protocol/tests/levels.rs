@@ -1,12 +1,12 @@
-//! Tests of the two-level topology. The cluster has 100 nodes in ten groups of ten. The first node of each group is its
-//! *hub*, which forwards items in periodic batches called *rounds*. The hubs in turn use node 0, the *root*, as their
-//! hub.
+//! Tests of the two-level topology. The cluster has 100 nodes in ten groups of ten. The first node of each group is the
+//! group's *hub*. A hub forwards items in periodic batches called *rounds*. The hubs have a hub of their own, called
+//! the *root*, which is initially node 0.
 
 use super::*;
 
 const NODE_COUNT: usize = 100;
 
-/// The extra latency allowed for the timing margins that hubs and nodes add.
+/// Nodes add safety margins to their timing. The tests allow this much extra latency for those margins.
 const TIMING_MARGIN: Duration = Duration::from_millis(20);
 
 fn cluster(seed: u64) -> Cluster<i64> {
@@ -14,8 +14,8 @@ fn cluster(seed: u64) -> Cluster<i64> {
 }
 
 impl Cluster<i64> {
-    /// Publishes an item at a random node every 20 ms until `end`, measured from the start. Nodes for which `is_down`
-    /// returns true publish nothing.
+    /// Publishes an item on a random node every 20 ms, until the cluster has run for a total of `end`. Nodes for which
+    /// `is_down` returns true publish nothing.
     fn publish_until(&mut self, end: Duration, is_down: impl Fn(usize) -> bool) {
         while self.now - self.start < end {
             let node = self.rng.random_range(0..NODE_COUNT);
@@ -28,7 +28,7 @@ impl Cluster<i64> {
         }
     }
 
-    /// Returns the hub that each node uses, indexed by node. For a group's hub, that is the root.
+    /// Returns the hub that each node uses, indexed by node. A node that is itself a hub uses the root.
     fn hubs(&self) -> Vec<usize> {
         self.nodes.iter().map(StarNode::hub).collect()
     }
@@ -48,6 +48,7 @@ fn latency_is_at_most_three_hops_plus_one_round() {
             max_latency <= WINDOWS.round + 3 * HOP + TIMING_MARGIN,
             "{max_latency:?}"
         );
+        // `run_until` returns whether any message was sent.
         assert!(
             !cluster.run_until(secs(1000)),
             "the cluster is silent afterwards"
@@ -105,14 +106,16 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
             (killed_at..reconnected_at).contains(&elapsed) && (is_down(from) || is_down(to))
         });
         cluster.publish_until(killed_at, |_| false);
-        // Allow five seconds for failover, because one group has lost two hubs in a row.
+        // Allow five seconds for failover, because the group of node 50 fails over twice: first to node 51, which is
+        // also dead, and then to node 52.
         cluster.publish_until(killed_at + secs(5), is_down);
         let measured_from = cluster.now;
         cluster.publish_until(secs(15), is_down);
         cluster.run_until(reconnected_at);
         let live_nodes: Vec<usize> = (0..NODE_COUNT).filter(|&node| !is_down(node)).collect();
         for node in &live_nodes {
-            // The last items of a down node may not have reached any other node, so only live origins are checked.
+            // A dead node's last items may not have reached any other node, so check only the items that live nodes
+            // published.
             for origin in live_nodes.iter().map(|&node| cluster.nodes[node].origin) {
                 let held_count = cluster.nodes[*node].logs.upto(origin);
                 let published_count = cluster.nodes[origin.node].logs.upto(origin);
@@ -128,6 +131,7 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
             max_latency <= WINDOWS.round + 3 * HOP + TIMING_MARGIN,
             "{max_latency:?}"
         );
+        // Node 20 is the new root. Nodes 1 and 52 are the new hubs of their groups.
         let hubs = cluster.hubs();
         assert_eq!(
             hubs[1], 20,
@@ -136,7 +140,10 @@ fn dead_root_and_hubs_are_replaced_and_later_rejoin() {
         assert_eq!(hubs[2], 1);
         assert_eq!([hubs[52], hubs[53]], [20, 52]);
         cluster.run_until(reconnected_at + secs(2));
-        assert!(cluster.has_converged(), "two seconds after the return");
+        assert!(
+            cluster.has_converged(),
+            "two seconds after the dead nodes reconnect"
+        );
         cluster.run_until(secs(60));
         let default_hubs = (0..NODE_COUNT).map(|node| cluster.nodes[0].groups.default_hub(node));
         assert_eq!(cluster.hubs(), Vec::from_iter(default_hubs));
@@ -150,6 +157,7 @@ fn restarted_hub_receives_the_full_state() {
         cluster.publish_until(secs(5), |_| false);
         cluster.run_until(secs(8));
         let count = cluster.published_at.len();
+        // Restart the hub with empty state and a new incarnation number (8).
         cluster.nodes[restarted_hub] =
             StarNode::new(restarted_hub, NODE_COUNT, 8, WINDOWS, cluster.now);
         cluster.received[restarted_hub].clear();
@@ -165,7 +173,7 @@ fn restarted_hub_receives_the_full_state() {
     }
 }
 
-/// The test covers partitions that split every group, and a partition that leaves most groups intact.
+/// The first partition splits every group, the second splits one group, and the third splits seven.
 #[test]
 fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
     let partitions: [fn(usize) -> bool; 3] = [
@@ -180,18 +188,24 @@ fn partitioned_sides_choose_own_roots_and_converge_after_healing() {
             (cut_at..heal_at).contains(&elapsed) && is_left(from) != is_left(to)
         });
         cluster.publish_until(secs(14), |_| false);
-        let left = (0..NODE_COUNT).find(|&node| is_left(node)).expect("a side");
+        let left = (0..NODE_COUNT)
+            .find(|&node| is_left(node))
+            .expect("each side has a node");
         let right = (0..NODE_COUNT)
             .find(|&node| !is_left(node))
-            .expect("a side");
+            .expect("each side has a node");
         let roots = [left, right].map(|node| {
             let hub = cluster.hubs()[node];
             cluster.hubs()[hub]
         });
         assert!(is_left(roots[0]) && !is_left(roots[1]), "{roots:?}");
         cluster.run_until(heal_at + secs(2));
-        assert!(cluster.has_converged(), "two seconds after the heal");
-        // After two seconds without new items, the hubs need a few rounds to agree on a new schedule.
+        assert!(
+            cluster.has_converged(),
+            "two seconds after the partition heals"
+        );
+        // The cluster has had no new items for two seconds. The hubs need a few rounds to synchronize their schedules
+        // again, so wait before measuring the latency.
         cluster.publish_until(heal_at + secs(4), |_| false);
         let measured_from = cluster.now;
         cluster.publish_until(heal_at + secs(7), |_| false);

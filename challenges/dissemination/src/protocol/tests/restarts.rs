@@ -1,10 +1,12 @@
-//! Tests of restarts in an idle cluster, where no regular traffic reveals a restart to the other nodes.
+//! Tests of restarts in an idle cluster. Because no messages are flowing, the other nodes do not notice a restart on
+//! their own.
 //!
-//! Nodes exchange items through a *hub*, initially node 0. If the hub is down, the next node takes over.
+//! Nodes publish *items*, and a node loses all of its items when it restarts. Nodes exchange items through a *hub*,
+//! which is initially node 0. If the hub is down, the next node takes over.
 
 use super::*;
 
-/// A time by which the cluster has gone idle.
+/// A point in time that is late enough for the cluster to have gone idle.
 const IDLE_AT: Duration = Duration::from_secs(10);
 
 /// Returns an idle cluster in which one item has reached every node.
@@ -16,7 +18,7 @@ fn idle_cluster(count: usize, windows: Windows) -> Cluster<i64> {
 }
 
 impl Cluster<i64> {
-    /// Restarts some nodes, and permanently disconnects others.
+    /// Restarts `restarted_nodes`, and permanently disconnects `down_nodes`.
     fn crash_nodes(&mut self, restarted_nodes: &[usize], down_nodes: &[usize]) {
         for &node in restarted_nodes {
             let (count, windows) = (self.nodes.len(), self.nodes[node].windows);
@@ -53,8 +55,8 @@ fn any_survivor_restores_all_restarted_nodes() {
             }
             let mut cluster = idle_cluster(5, windows);
             cluster.crash_nodes(&restarted_nodes, &down_nodes);
-            // Allow extra time for each node that is down. The others may try it as their hub, and give up only after
-            // two unanswered probes.
+            // Allow extra time for each node that is down. A live node may choose such a node as its hub, and does not
+            // move on until two requests have gone unanswered.
             let bound = secs(4) + secs(4) * down_nodes.len() as u32;
             cluster.run_until(IDLE_AT + bound);
             let case = format!("{windows:?}: {restarted_nodes:?} restart, {down_nodes:?} are down");
@@ -67,7 +69,8 @@ fn any_survivor_restores_all_restarted_nodes() {
     }
 }
 
-/// The 100 nodes form ten groups of ten. The first node of a group is its hub, and the second is the hub's successor.
+/// The 100 nodes form ten groups of ten. The first node of a group is the group's hub. The second node is the hub's
+/// *successor*, which takes over if the hub is down.
 #[test]
 fn restarted_hubs_and_successors_recover_in_a_two_level_cluster() {
     let first_group_and_next_hub: Vec<usize> = (0..11).collect();
@@ -83,8 +86,8 @@ fn restarted_hubs_and_successors_recover_in_a_two_level_cluster() {
     }
 }
 
-/// When the hub restarts, only the publisher (node 3) and the hub have the item, and the publisher considers it
-/// delivered.
+/// Node 3 publishes an item that reaches only the hub. The hub acknowledges the item and then restarts, so node 3 must
+/// resend an item that it considered delivered.
 #[test]
 fn acknowledged_item_is_resent_after_hub_restart() {
     let mut cluster = Cluster::<i64>::new(4, WINDOWS, 0);

@@ -1,7 +1,7 @@
-//! Handles client requests: sends, polls, and consumers' committed offsets.
+//! Handles the client requests that send messages, poll for messages, and commit or list offsets.
 //!
-//! A *committed message* is one that has been replicated and has its final offset. A *committed offset* is unrelated:
-//! it records how far consumers have processed a log.
+//! A *committed message* is one that has been replicated and has its final offset. A *committed offset* is a different
+//! concept: it is the position in a log up to which consumers have processed the messages.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -17,7 +17,7 @@ use crate::hardened::placement;
 /// The maximum number of messages per key in a poll reply.
 const MAX_POLL_MESSAGES: usize = 1000;
 
-/// A handle to a pending send. Pass it to [`Broker::withdraw`] to cancel the send.
+/// Identifies a pending `send` request. Pass the ticket to [`Broker::withdraw`] to cancel the request.
 #[derive(Clone, Copy, Debug)]
 pub struct Ticket {
     shard_index: usize,
@@ -25,7 +25,7 @@ pub struct Ticket {
 }
 
 impl Broker {
-    /// Submits a message to the log of `key`. The returned channel yields the message's offset once it is committed.
+    /// Submits a message to the log of `key`. Once the message is committed, the returned channel yields its offset.
     pub fn submit(
         &mut self,
         key: Rc<str>,
@@ -33,6 +33,8 @@ impl Broker {
         now: Instant,
     ) -> (Ticket, oneshot::Receiver<u64>) {
         let shard_index = self.shard_of(&key);
+        // Every request is first held in a queue. The held requests are released to the leader only if they can be
+        // committed soon.
         let (ticket_id, offset_receiver) = self.shards[shard_index].requests.hold(key, msg);
         self.release_held_requests(shard_index, now);
         (
@@ -44,12 +46,14 @@ impl Broker {
         )
     }
 
-    /// Cancels a send if the broker has not yet passed it to the key's leader. Returns whether the send was canceled.
+    /// Cancels a `send` request if the broker has not yet passed it to the key's leader. Returns whether the request
+    /// was canceled.
     pub fn withdraw(&mut self, ticket: Ticket) -> bool {
         self.shards[ticket.shard_index].requests.withdraw(ticket.id)
     }
 
-    /// Returns this node's committed messages, starting at the given offsets. Keys without such messages are omitted.
+    /// Returns the committed messages that this node has for each key, starting at the key's offset in `start_offsets`.
+    /// A key is omitted if there are no messages to return.
     pub fn poll(
         &self,
         start_offsets: &BTreeMap<Rc<str>, u64>,
@@ -63,13 +67,14 @@ impl Broker {
         start_offsets.iter().filter_map(read_log).collect()
     }
 
-    /// Commits consumers' offsets locally, and schedules their replication. The highest offset wins.
+    /// Stores committed offsets on this node, and schedules their replication. The highest offset for a key wins.
     pub fn commit_offsets(&mut self, offsets: BTreeMap<Rc<str>, u64>, now: Instant) {
         for (key, offset) in offsets {
             if !self.raise_offset(&key, offset) {
                 continue;
             }
             for link in self.other_links() {
+                // `None` means that the offset has not been sent yet.
                 link.unacked_offsets.insert(key.clone(), None);
                 link.send_by(now + BACKGROUND_SEND_DELAY);
             }

@@ -1,8 +1,8 @@
 //! Handles messages from other brokers.
 //!
 //! Keys are grouped into *shards*. A shard's *leadership record* names its leader and in-sync replicas, and each change
-//! of leader starts a new *epoch*. An *incarnation* is one run of a node, from a start to a crash. Incarnations are
-//! numbered from 1, and 0 means that the number is not known yet.
+//! of leader starts a new *epoch*. An *incarnation* is one lifetime of a node's process, from its start until it
+//! crashes. Incarnations are numbered from 1, and 0 means that the number is not known yet.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,8 +17,8 @@ use crate::hardened::shard::{Progress, Role};
 use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
 impl Broker {
-    /// Handles a message from another node. The message is ignored if this broker has not started, or if it is from or
-    /// for an earlier incarnation.
+    /// Handles a message from another node. Ignores the message if this broker does not know its own incarnation yet.
+    /// Also ignores a message whose sender or addressee is an outdated incarnation.
     pub fn receive(&mut self, node: usize, batch: Batch, now: Instant) {
         if self.me.incarnation == 0 || batch.incarnation < self.links[node].incarnation {
             return;
@@ -31,6 +31,7 @@ impl Broker {
             self.links[node].send_by(now);
             return;
         }
+        // `batch.number` is the message's sequence number, and `batch.received` acknowledges this node's messages.
         self.links[node].on_message(batch.number, batch.received, now);
         for (shard, leadership) in batch.leaderships {
             self.apply_leadership(shard, leadership, now);
@@ -56,10 +57,11 @@ impl Broker {
         }
     }
 
-    /// Handles the first message from an incarnation of another node. If the incarnation number is above 1, the node
-    /// has restarted and lost its data, so everything must be sent to it again.
+    /// Handles the first message from an incarnation of another node. If the incarnation number is above 1, that node
+    /// has restarted and lost its data, so this node must resend all offsets and entries.
     fn on_new_incarnation(&mut self, node: usize, incarnation: u64, now: Instant) {
-        // Check membership immediately, because leadership records may still list the previous incarnation.
+        // Run the next membership check immediately, because leadership records may still list the previous incarnation
+        // as a replica.
         self.membership_check_at = now;
         if incarnation == 1 {
             self.links[node].incarnation = incarnation;
@@ -75,21 +77,22 @@ impl Broker {
         }
     }
 
-    /// Merges a consumer's committed offset that another node has sent. If the offset is new, queues it to be relayed
-    /// to the remaining nodes.
+    /// Handles a consumer's committed offset that arrived from `node`. If the offset is higher than the stored offset,
+    /// stores it and queues it for relaying to the other nodes.
     fn on_committed_offset(&mut self, node: usize, key: &Rc<str>, offset: u64) {
         if self.raise_offset(key, offset) {
             for link in self.other_links() {
                 link.relayed_offsets.insert(key.clone());
             }
         }
+        // Do not relay the offset back to its sender.
         if self.offsets[key] == offset {
             self.links[node].relayed_offsets.remove(key);
         }
     }
 
     /// On a follower, appends the entries from the leader. If the sender is a deposed leader, ignores the entries and
-    /// sends it the current leadership record.
+    /// replies with the current leadership record.
     fn on_append_entries(
         &mut self,
         node: usize,
@@ -148,8 +151,8 @@ impl Broker {
         }
     }
 
-    /// On the leader, appends the requests that `node` forwarded. Schedules their replication so that `node` gets its
-    /// reply within `reply_budget`.
+    /// On the leader, handles requests that `node` has forwarded, by appending them to the journal. Schedules the
+    /// replication of the new entries early enough that `node` gets its reply within `reply_budget`.
     fn on_forwarded_requests(
         &mut self,
         node: usize,
@@ -177,10 +180,12 @@ impl Broker {
         if !has_new_entries {
             return;
         }
+        // If `origin` is the only follower that must have the entries, it can commit them on receipt. Otherwise this
+        // leader needs acknowledgements from the followers before it can commit.
         if !shard.commits_on_receipt(self.me, origin) {
             for member in self.other_required_members(shard_index) {
-                // Spend half of the remaining budget on batching the entries for the followers. The followers reply
-                // without delay.
+                // Wait for up to half of `reply_budget`, so that more entries can join the batch. The reply deadline
+                // (the second argument) equals the send time, so the followers reply without delay.
                 let send_at = now + reply_budget / 2;
                 self.links[member.node].request_by(send_at, send_at);
             }
@@ -188,7 +193,7 @@ impl Broker {
         self.schedule_replication(shard_index, now);
     }
 
-    /// Returns the latest known incarnation of a node.
+    /// Returns a `Member`, which pairs `node` with its latest known incarnation.
     fn member(&self, node: usize) -> Member {
         Member {
             node,

@@ -1,8 +1,10 @@
-//! Manages the membership of each shard (a group of keys): detects failed nodes, proposes new leadership records and
-//! applies them. A leadership record names a shard's leader and its in-sync replicas, and is stored in lin-kv.
+//! Manages the membership of each shard (a group of keys). A shard's *leadership record* names its leader and its
+//! in-sync replicas, and is stored in Maelstrom's `lin-kv` service. This module detects failed nodes, proposes new
+//! records, and applies the records that `lin-kv` accepts.
 //!
 //! A *member* is one incarnation of a node, so a node that restarts becomes a different member. A member is *silent* if
-//! it has stopped replying but is not known to have restarted. It may be dead, or only cut off.
+//! it has stopped replying but is not known to have restarted. A silent member may be dead, or just cut off by a
+//! partition.
 
 use std::time::Duration;
 
@@ -14,21 +16,21 @@ use crate::hardened::link::DEAD_AFTER;
 use crate::hardened::placement;
 use crate::hardened::shard::{PendingProposal, Role};
 
-/// How much longer each in-sync follower waits than the previous one before it tries to replace a dead leader.
+/// In-sync followers try to replace a dead leader one after another. This is the delay between their attempts.
 const TAKEOVER_STAGGER: Duration = Duration::from_millis(200);
 
-/// How long a node that can reach only a minority waits before it replaces silent members. In a partition, this lets
-/// the majority side take over first, so that the clients on that side can reach the leaders. A longer delay would
-/// prolong the outage if most nodes really are dead.
+/// If a node can reach only a minority of the cluster, it waits this long before it replaces silent members. In a
+/// partition, the majority side therefore takes over first, and the clients on that side can reach the leaders. A
+/// longer delay would prolong the outage if most nodes really are dead.
 const MINORITY_DELAY: Duration = Duration::from_secs(4);
 
 /// The interval at which a node fetches the current record from lin-kv while the leader appears to be dead.
 const RECORD_PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Delay before a proposal is retried after an error from lin-kv.
+/// How long to wait before retrying a proposal after an error from lin-kv.
 const PROPOSAL_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Handling of new leadership records and of proposal outcomes.
+/// These methods handle new leadership records and the outcomes of proposals.
 impl Broker {
     /// Applies a leadership record if it is newer than this node's current record.
     pub(super) fn apply_leadership(
@@ -45,6 +47,7 @@ impl Broker {
             return;
         }
         let (version, leader) = (new_record.version, new_record.leader);
+        // Version 0 is the initial record, so there is no change to log.
         if version > 0 {
             let in_sync: Vec<_> = new_record
                 .in_sync
@@ -58,7 +61,8 @@ impl Broker {
         }
         let is_new_epoch = shard.apply_leadership(new_record, self.me, node_count);
         if !shard.is_leader() {
-            // Resend the requests that were in flight to the previous leader.
+            // Schedule an immediate message to the new leader, to resend the requests that the previous leader left
+            // unanswered.
             let has_pending_requests = !shard.requests.is_empty();
             if is_new_epoch && has_pending_requests && leader.node != self.me.node {
                 self.links[leader.node].request_by(now, now);
@@ -90,8 +94,8 @@ impl Broker {
         self.release_held_requests(shard, now);
     }
 
-    /// Handles an error from lin-kv. The change may have been made despite the error, so the proposal stays pending and
-    /// is retried until its outcome is known.
+    /// Handles an error from lin-kv. The proposal may have taken effect despite the error, so it stays pending and is
+    /// retried until its outcome is known.
     pub fn on_proposal_failed(&mut self, proposal: &Proposal, now: Instant) {
         let pending = self.shards[proposal.shard].pending.as_mut();
         if let Some(pending) = pending.filter(|pending| pending.proposal == *proposal) {
@@ -100,7 +104,7 @@ impl Broker {
     }
 }
 
-/// Deciding when to propose a new leadership record.
+/// These methods decide when to propose a new leadership record.
 impl Broker {
     /// Proposes a new record if the shard has lost its leader, or if the leader can remove dead
     /// members or add members that have caught up.
@@ -134,11 +138,12 @@ impl Broker {
         }
     }
 
-    /// On the leader, returns a new record that drops dead members and adds members that have caught up, or `None` if
-    /// nothing changes.
+    /// Runs on the leader. Returns a new record that drops dead members and adds members that have caught up. Returns
+    /// `None` if there is nothing to propose.
     ///
-    /// A node joins in two steps. First, the leader starts to require the node's acknowledgement for every commit. Then
-    /// the node is added to the record, once it has every entry that may have been committed earlier.
+    /// A node joins the in-sync replicas in two steps. First, the leader starts to require the node's acknowledgement
+    /// for every commit. Second, the leader waits until the node has every entry that may have been committed before
+    /// the first step, and then adds the node to the record.
     fn next_in_sync_record(
         &mut self,
         shard_index: usize,
@@ -190,9 +195,10 @@ impl Broker {
             .collect()
     }
 
-    /// On a follower, returns a record that makes this node the leader, if the leader has failed and this node is next
-    /// in the order of succession. A node that is not in sync cannot take over, and returns the result of
-    /// `probe_current_record` instead. `None` means that there is nothing to propose.
+    /// Runs on a follower. Returns the record to propose, or `None` if there is nothing to propose.
+    ///
+    /// If the leader has failed and it is this node's turn to take over, the record makes this node the leader. Only an
+    /// in-sync replica can take over. Any other follower calls `probe_current_record` instead.
     fn takeover_record(
         &mut self,
         shard_index: usize,
@@ -226,8 +232,9 @@ impl Broker {
             .filter(|member| self.is_alive(*member, now));
         let mut in_sync: Vec<_> = live_successors.collect();
         if in_sync.len() < self.settings.quorum() {
-            // Nothing can be committed until other nodes have joined. Keep the silent members among the in-sync
-            // replicas: they miss no commits until then, and they hold the only other replicas.
+            // Too few members are alive to form a quorum. Keep the silent members in the in-sync set, because they hold
+            // the only other replicas of the data. They cannot fall behind for now, because nothing can commit until
+            // more nodes join.
             let silent_members = current_record
                 .in_sync
                 .iter()
@@ -238,7 +245,8 @@ impl Broker {
                 .collect();
             in_sync.extend(silent_members);
         }
-        // A takeover helps only if other nodes can join, or if the old leader has lost its data.
+        // Take over only if the old leader has restarted and lost its data, or if enough nodes respond to form a
+        // quorum.
         let is_responsive = |node: &usize| {
             let link = &self.links[*node];
             *node != self.me.node && link.acked_at() > leader_failed_at && !link.is_suspect(now)
@@ -248,12 +256,14 @@ impl Broker {
             .then(|| current_record.with_new_leader(self.me, in_sync))
     }
 
-    /// On a follower, returns the unchanged record once per `RECORD_PROBE_INTERVAL`, and otherwise `None`. Proposing
-    /// the unchanged record is a no-op that fetches the current record from lin-kv. This is needed because the leader
-    /// may have added this node to the in-sync replicas and died before announcing the change.
+    /// Runs on a follower that is not in sync according to its own record. That record may be outdated, because the
+    /// leader may have added this node to the in-sync replicas and died before announcing the change.
     ///
-    /// Also sends the record to the in-sync replicas. If the leader died right after taking over, they may still be
-    /// following the previous leader, and only they can replace the dead one.
+    /// Returns the unchanged record once per `RECORD_PROBE_INTERVAL`, and otherwise `None`. Proposing the unchanged
+    /// record is a no-op that fetches the latest record from lin-kv.
+    ///
+    /// Also sends the record to the in-sync replicas, which are the only nodes that can replace the dead leader. If
+    /// that leader died right after taking over, the replicas may still be following its predecessor.
     fn probe_current_record(
         &mut self,
         shard_index: usize,
@@ -280,12 +290,15 @@ impl Broker {
     }
 }
 
-/// Detection of failed members.
+/// These methods detect failed members.
 impl Broker {
-    /// Returns whether this node can conclude that the silent members are dead, rather than that it is itself cut off.
-    /// When a node is cut off, all of its peers go silent at about the same time. So every live member must have
-    /// replied well after the last reply from a silent member. If no majority of all nodes has replied, this node also
-    /// waits for `MINORITY_DELAY`, so that the other side of a partition can act first.
+    /// Returns whether this node can be confident that it is not isolated, and may therefore treat the silent members
+    /// as dead.
+    ///
+    /// When a node is isolated, all of its peers go silent at about the same time. To rule out isolation, each member
+    /// that still counts as alive must have replied well after the silent members stopped replying. If only a minority
+    /// of the cluster has replied that recently, this node also waits for `MINORITY_DELAY`, so that the other side of a
+    /// partition can act first.
     fn has_ruled_out_isolation(&self, current_record: &Leadership, now: Instant) -> bool {
         let other_members = current_record
             .in_sync
@@ -312,7 +325,7 @@ impl Broker {
             && (reaches_majority || now >= silent_since + MINORITY_DELAY)
     }
 
-    /// Returns whether a member may still have its data, which is the case until its node is known to have restarted.
+    /// Returns whether a member may still have its data. A member loses its data when its node restarts.
     fn may_have_data(&self, member: &Member) -> bool {
         self.links[member.node].incarnation <= member.incarnation
     }
@@ -324,6 +337,7 @@ impl Broker {
             return member == self.me;
         }
         let link = &self.links[member.node];
+        // Incarnations start at 1. A link's incarnation is 0 until the peer's first message arrives.
         let is_same_incarnation = link.incarnation == member.incarnation
             || (link.incarnation == 0 && member.incarnation == 1);
         is_same_incarnation && link.dead_since(now).is_none()

@@ -1,12 +1,13 @@
 //! A broker: the state of one node, and how events change it.
 //!
-//! Keys are grouped into *shards*. Each shard has a *journal* of entries, and a *leadership record* in lin-kv that
-//! names its leader and in-sync replicas. A *proposal* is a request to change that record.
+//! Keys are grouped into *shards*. Each shard has a *journal*, which is the replicated log of the shard's messages.
+//! Each shard also has a *leadership record* in lin-kv. That record names the shard's leader and its in-sync replicas.
+//! A *proposal* is a request to change the record.
 //!
-//! A broker does no I/O and never waits. The caller passes in each event with its time, and [`Kafka`](crate::Kafka)
-//! collects the resulting messages and proposals. The code is divided as follows:
+//! A broker does no I/O and never waits. Its caller, [`Kafka`](crate::Kafka), passes in each event and the current
+//! time, and then collects the resulting messages and proposals. The code is divided as follows:
 //!
-//! - this file: startup, timers, and the handling of a send until it is committed;
+//! - this file: startup, timers, and the path of a `send` request up to its commit;
 //! - [`clients`]: client requests;
 //! - [`incoming`] and [`outgoing`]: messages from and to other brokers;
 //! - [`membership`]: changes to each shard's leader and in-sync replicas;
@@ -38,14 +39,14 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// The state of a broker.
 #[derive(Debug)]
 pub struct Broker {
-    /// This node and its incarnation number, which increases on every restart. The number is 0 until the node has
-    /// registered in lin-kv.
+    /// This node's index and incarnation number. The incarnation number increases on every restart. It is 0 until the
+    /// node has registered in lin-kv.
     me: Member,
     settings: Settings,
     shards: Vec<Shard>,
-    /// The links, by node index. The entry for this node is unused.
+    /// The state of the link to each peer, by node index. The entry for this node is unused.
     links: Vec<Link>,
-    /// The highest offset that consumers committed, by key.
+    /// For each key, the highest offset that a consumer has committed.
     offsets: BTreeMap<Rc<str>, u64>,
     proposals: VecDeque<Proposal>,
     membership_check_at: Instant,
@@ -53,8 +54,8 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Creates the broker for the node with index `node`. Until the broker is [started](Self::start), polls return no
-    /// messages and sends are held back.
+    /// Creates the broker for the node with index `node`. Until the broker is [started](Self::start), it answers `poll`
+    /// requests with no messages, and it holds back `send` requests.
     pub fn new(node: usize, node_count: usize, settings: Settings) -> Self {
         let me = Member {
             node,
@@ -72,12 +73,12 @@ impl Broker {
         }
     }
 
-    /// Starts the broker. The first incarnation assumes the initial leadership records until it receives newer ones.
-    /// After a restart, the broker has to learn all records from its peers.
+    /// Starts the broker. On its first start, the broker uses the initial leadership records until it receives newer
+    /// records. After a restart, the broker has to learn all records from its peers.
     pub fn start(&mut self, incarnation: u64, now: Instant) {
         self.me.incarnation = incarnation;
         self.links = self.shards.iter().map(|_| Link::new(now)).collect();
-        // Clients may have committed offsets while lin-kv was registering this incarnation.
+        // Clients may have committed offsets before the broker started. Queue those offsets for every peer.
         for link in &mut self.links {
             link.unacked_offsets = self.offsets.keys().map(|key| (key.clone(), None)).collect();
         }
@@ -94,7 +95,8 @@ impl Broker {
         }
     }
 
-    /// Handles all timers that have fired. [`take_due_batches`](Self::take_due_batches) returns the resulting messages.
+    /// Handles all timers that have fired. To get the resulting messages, call
+    /// [`take_due_batches`](Self::take_due_batches).
     pub fn handle_timers(&mut self, now: Instant) {
         for node in 0..self.links.len() {
             if node != self.me.node {
@@ -137,8 +139,8 @@ impl Broker {
         std::mem::take(&mut self.log_lines)
     }
 
-    /// Passes the client requests that this node has held back to the shard's leader, which may be this node. If the
-    /// requests cannot be committed soon, they stay held back.
+    /// Passes this node's held-back client requests to the shard's leader, which may be this node. Does nothing if the
+    /// requests are unlikely to be committed soon.
     fn release_held_requests(&mut self, shard_index: usize, now: Instant) {
         if !self.shards[shard_index].requests.has_held_requests()
             || !self.can_commit_soon(shard_index, now)
@@ -147,6 +149,7 @@ impl Broker {
         }
         let shard = &mut self.shards[shard_index];
         shard.requests.release();
+        // `settings.budget` is the maximum delay that batching may add to a request.
         match shard.remote_leader() {
             Some(leader) => self.links[leader.node].request_within(self.settings.budget, now),
             None => {
@@ -159,9 +162,9 @@ impl Broker {
         }
     }
 
-    /// Returns whether this node's requests are likely to be committed soon. On a follower, the leader must be
-    /// responsive. On the leader, a quorum must be in sync, and every replica that must store the requests must be
-    /// responsive.
+    /// Returns whether this node's requests are likely to be committed soon. If this node is a follower, that requires
+    /// a responsive leader. If this node is the leader, a quorum must be in sync, and all replicas that have to store
+    /// the requests must be responsive.
     fn can_commit_soon(&self, shard_index: usize, now: Instant) -> bool {
         let shard = &self.shards[shard_index];
         let is_responsive = |member: Member| {
@@ -180,7 +183,8 @@ impl Broker {
         }
     }
 
-    /// On the leader, appends the requests from this node's clients that are not yet in the journal.
+    /// On the leader, appends the requests of this node's own clients to the journal. Skips any request that the
+    /// journal already contains.
     fn append_local_requests(&mut self, shard_index: usize) {
         let Shard {
             requests, journal, ..
@@ -204,7 +208,8 @@ impl Broker {
         self.commit_replicated(shard_index, now);
     }
 
-    /// On the leader, commits the entries that all in-sync and joining replicas have.
+    /// On the leader, commits each entry that is stored on all required replicas. The required replicas are the in-sync
+    /// replicas and any replicas that are joining the in-sync set.
     fn commit_replicated(&mut self, shard_index: usize, now: Instant) {
         let (quorum, links) = (self.settings.quorum(), &self.links);
         let incarnation_of = |node: usize| links[node].incarnation;
@@ -218,7 +223,8 @@ impl Broker {
         }
         let is_only_replica = self.other_required_members(shard_index).is_empty();
         for CommittedEntry { origin, .. } in &committed_entries {
-            // Notify the forwarding node immediately: its client is now waiting only for news of the commit.
+            // `origin` is the node that received the client's request. If `origin` needs the leader to announce the
+            // commit, notify it immediately, because its client is waiting.
             let shard = &self.shards[shard_index];
             if *origin != self.me && !is_only_replica && !shard.commits_on_receipt(self.me, *origin)
             {
@@ -228,7 +234,7 @@ impl Broker {
         self.reply_to_clients(shard_index, &committed_entries, now);
     }
 
-    /// Replies to this node's clients for the entries that have just been committed.
+    /// Replies to each of this node's clients whose request is among `committed_entries`.
     fn reply_to_clients(
         &mut self,
         shard_index: usize,

@@ -1,5 +1,5 @@
-//! Builds and schedules messages to other brokers. Each message is a *batch* of all data that is pending for its
-//! receiver, across all shards (groups of keys).
+//! Builds and schedules messages to other brokers. Each message is a *batch*: it combines the pending data of all
+//! shards (groups of keys) for one receiver.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::hardened::shard::{Role, Shard};
 use crate::hardened::wire::Batch;
 
 impl Broker {
-    /// Returns the messages that are due, with their destination nodes.
+    /// Returns the batches that are due, each paired with the index of its destination node.
     pub fn take_due_batches(&mut self, now: Instant) -> Vec<(usize, Batch)> {
         let mut due_batches = Vec::new();
         for node in 0..self.links.len() {
@@ -32,6 +32,8 @@ impl Broker {
             received: link.highest_received,
             ..Batch::default()
         };
+        // A shard's leadership record names its leader and its replicas. Send the records that may be out of date on
+        // `node`.
         for shard_index in std::mem::take(&mut link.stale_leaderships) {
             let record = self.shards[shard_index].leadership.clone();
             batch
@@ -48,7 +50,10 @@ impl Broker {
             || !batch.leaderships.is_empty()
             || !link.unacked_offsets.is_empty();
         if wants_ack || link.heartbeat_is_due(now) {
+            // A batch that has a number requests an acknowledgement.
             batch.number = Some(link.next_number(now));
+            // Relay the consumer offsets that this broker has learned from other brokers. `None` marks an offset as not
+            // sent yet.
             let relayed_keys = std::mem::take(&mut link.relayed_offsets);
             link.unacked_offsets
                 .extend(relayed_keys.into_iter().map(|key| (key, None)));
@@ -56,6 +61,7 @@ impl Broker {
             link.cancel_send();
             return None;
         }
+        // Every batch repeats the unacknowledged offsets. For each offset, remember the first batch that carried it.
         for (key, first_message_number) in &mut link.unacked_offsets {
             *first_message_number = first_message_number.or(batch.number);
             batch.offsets.insert(key.clone(), self.offsets[key]);
@@ -67,7 +73,7 @@ impl Broker {
         Some(batch)
     }
 
-    /// Schedules a retransmission if a node's acknowledgement is overdue.
+    /// Schedules a retransmission to `node` if an acknowledgement from that node is overdue.
     pub(super) fn retransmit_if_overdue(&mut self, node: usize, now: Instant) {
         let link = &mut self.links[node];
         let mut is_overdue = link.offsets_retry.take_fired(now);
@@ -81,14 +87,15 @@ impl Broker {
             };
         }
         if is_overdue {
+            // Send at once, and ask for an immediate reply.
             link.request_by(now, now);
         }
     }
 }
 
 impl Shard {
-    /// Adds this shard's pending data for a node to a message. A leader adds entries. A follower adds its
-    /// acknowledgement and its clients' requests.
+    /// Adds the data that this shard has for `node` to `batch`. A leader sends journal entries to its followers. A
+    /// follower sends its leader an acknowledgement, and forwards client requests.
     fn add_pending_data(
         &mut self,
         me: Member,
@@ -110,6 +117,7 @@ impl Shard {
             }
             Role::Follower(follower) if leadership.leader.node == node => {
                 let ack = follower.take_ack(leadership, &self.journal);
+                // A follower that has proposed itself as the new leader must stop acknowledging the old leader.
                 if let Some(ack) = ack.filter(|_| !is_taking_over) {
                     batch.acks.push((shard_index, ack));
                 }

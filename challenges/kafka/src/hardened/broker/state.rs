@@ -1,4 +1,5 @@
-//! The state that a broker reports to Eddy's live view and player; see [`Context::show`].
+//! The state that a broker reports for display. Eddy, the test harness, shows this state during a run and in replays.
+//! See [`Context::show`].
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -11,37 +12,39 @@ use crate::hardened::leadership::Leadership;
 /// The maximum number of keys to display. If there are more, only the last keys in sort order are shown.
 const MAX_DISPLAYED_KEYS: usize = 12;
 
-/// A broker's view of the logs.
+/// A broker's view of the logs. There is one log per key.
 #[derive(Debug, Serialize)]
 pub struct DisplayState {
-    /// The keys that this node leads.
+    /// The keys for which this node is the leader.
     leads: Vec<Rc<str>>,
     logs: BTreeMap<Rc<str>, DisplayLog>,
 }
 
-/// The log of a key.
+/// A summary of one key's log.
 #[derive(Clone, Debug, Default, Serialize)]
 struct DisplayLog {
-    /// The leader, or `None` if this node has not learned it since it started.
+    /// The leader, or `None` if this node does not know the leader yet, for example right after a restart.
     leader: Option<NodeId>,
-    /// The in-sync replicas, which are the only nodes that may take over.
+    /// The in-sync replicas, which are the only nodes that may take over as leader.
     in_sync: Vec<NodeId>,
-    /// The version of the leadership record, which names the leader and the in-sync replicas. If nodes disagree, the
-    /// highest version is the most recent.
+    /// The version number of the leadership record (the record that names the leader and the in-sync replicas). If
+    /// nodes show different versions, the highest version is the most recent.
     version: u64,
     /// The number of committed messages.
     committed: usize,
     /// The number of messages that are not yet committed, as far as this node knows.
     pending: usize,
-    /// The offset up to which consumers have processed the log, or `None` if they have not reported one.
+    /// The offset up to which consumers have processed the log, or `None` if they have not reported an offset.
     #[serde(skip_serializing_if = "Option::is_none")]
     consumed: Option<u64>,
 }
 
 impl Broker {
-    /// Returns the leader and the log length of up to `MAX_DISPLAYED_KEYS` keys.
+    /// Returns the state to display, for at most `MAX_DISPLAYED_KEYS` keys. `nodes` lists the IDs of all nodes.
     pub fn display_state(&self, nodes: &[NodeId]) -> DisplayState {
         let mut logs: BTreeMap<Rc<str>, DisplayLog> = BTreeMap::new();
+        // A shard is a group of keys that have the same leader. The shard's journal holds the messages of all these
+        // keys.
         for shard in &self.shards {
             let empty_log = self.empty_log(shard.leadership.as_ref(), nodes);
             let journal = &shard.journal;
@@ -77,12 +80,13 @@ impl Broker {
         }
     }
 
-    /// Returns an empty `DisplayLog` with the leader and in-sync replicas from `leadership` filled in.
+    /// Returns a `DisplayLog` that has no messages. Its leader, in-sync replicas and version come from `leadership`.
     fn empty_log(&self, leadership: Option<&Leadership>, nodes: &[NodeId]) -> DisplayLog {
         let Some(leadership) = leadership else {
             return DisplayLog::default();
         };
-        // If this node has restarted, it has lost its data. It is then not in sync, even if the record still lists it.
+        // A member is one incarnation of a node. If this node has restarted, the record may still list an earlier
+        // incarnation. Omit that member, because its data was lost in the restart.
         let in_sync = leadership
             .in_sync
             .iter()

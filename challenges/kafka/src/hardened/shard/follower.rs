@@ -1,8 +1,9 @@
-//! The follower role: replicates and acknowledges the leader's *journal*, the sequence of all entries of a shard (a
-//! group of keys).
+//! The follower role. A *shard* is a group of keys, and its *journal* is the replicated log of all entries for those
+//! keys. The shard's leader sends the journal to its followers in *batches* (`AppendEntries` messages), which the
+//! followers acknowledge.
 //!
-//! An entry is committed once all *in-sync* replicas have it, and only those replicas may take over. Each change of
-//! leader starts a new *epoch*.
+//! The leader waits for a subset of the replicas, called the *in-sync* replicas. An entry is committed once all of them
+//! have it, and only an in-sync replica may become the next leader. Each change of leader starts a new *epoch*.
 
 use super::{Role, Shard, is_pair};
 use crate::hardened::journal::{CommittedEntry, Journal};
@@ -12,12 +13,12 @@ use crate::hardened::wire::{Ack, AppendEntries};
 /// The state of a follower.
 #[derive(Debug, Default)]
 pub struct Follower {
-    /// Whether the whole journal is known to be a prefix of the leader's. If false, only the committed entries are
-    /// known to match the leader's.
+    /// Whether this follower's whole journal is known to be a prefix of the leader's journal. If false, only the
+    /// committed entries are known to match.
     pub is_prefix_of_leader: bool,
     /// Whether the leader has sent a batch since this follower's last acknowledgement.
     pub owes_ack: bool,
-    /// Whether the leader must resend its entries, starting at the acknowledged position.
+    /// Whether the next acknowledgement must ask the leader to resend everything after the acknowledged entries.
     pub needs_resend: bool,
 }
 
@@ -39,8 +40,8 @@ impl Follower {
 }
 
 impl Shard {
-    /// On a follower, appends the leader's entries and returns the newly committed entries. The caller has checked that
-    /// the message is from the leader of the current epoch.
+    /// Appends a batch from the leader, and returns the newly committed entries. Does nothing if this node is not a
+    /// follower. The caller must check that the sender is the leader of the current epoch.
     pub fn append_from_leader(&mut self, append: AppendEntries, me: Member) -> Vec<CommittedEntry> {
         let (Role::Follower(follower), Some(leadership)) = (&mut self.role, &self.leadership)
         else {
@@ -50,10 +51,13 @@ impl Shard {
         let end = append.end_position();
         follower.owes_ack = true;
         if !follower.is_prefix_of_leader {
-            // Our uncommitted entries must be discarded, because the new leader may lack them. But if we are in sync
-            // and the new leader crashes right away, those entries may still be needed. So we truncate only once a
-            // batch covers every entry that the leader had at the start of its epoch (`append.base` entries). A
-            // follower that is not in sync need not wait for such a batch.
+            // We must discard our uncommitted entries, because the new leader may lack them. However, some of them may
+            // have been committed without our knowledge. An in-sync follower needs those entries to take over if the
+            // new leader crashes right away.
+            //
+            // An in-sync follower therefore waits for a batch that can replace its uncommitted entries. The batch must
+            // reach `append.base`, the length of the leader's journal at the start of the epoch. A follower that is not
+            // in sync can truncate immediately.
             let can_truncate = end >= append.base || !leadership.is_in_sync(me);
             if append.from > journal.committed_len() || !can_truncate {
                 follower.needs_resend = true;
@@ -70,14 +74,14 @@ impl Shard {
         for entry in append.entries.into_iter().skip(duplicate_count) {
             journal.append(entry);
         }
+        // Check whether the leader and this follower were the only in-sync replicas when the batch was sent.
         let is_only_required_follower = append.version == leadership.version
             && !append.joining
             && is_pair(leadership.in_sync.iter().copied(), leadership.leader, me);
         journal.commit(if is_only_required_follower {
-            // The leader and this follower both have the entries in this batch, and the leader needed no other node's
-            // acknowledgement when it sent the batch. A node that joins the in-sync replicas later must replicate those
-            // entries first. The journal may already hold later entries, but this batch does not show that they are
-            // committed.
+            // The leader needed only our acknowledgement, so the whole batch is committed now that we have it. A node
+            // that becomes in-sync later must replicate these entries first. Our journal may also hold entries beyond
+            // `end`, but this batch does not show that they are committed.
             end.max(append.committed)
         } else {
             append.committed
@@ -109,12 +113,13 @@ mod tests {
             leader: LEADER,
             in_sync: vec![LEADER, FOLLOWER],
         };
+        // The cluster has three nodes.
         shard.apply_leadership(leadership, FOLLOWER, 3);
         shard
     }
 
-    /// Creates a message with the uncommitted entries `from..end` of the leader's journal. `joining` indicates that a
-    /// third node is joining the in-sync replicas.
+    /// Creates a batch with the journal entries `from..end`, none of which the leader has committed. `joining` is true
+    /// if a third node is about to become an in-sync replica.
     fn append_entries(from: usize, end: usize, joining: bool) -> AppendEntries {
         let entry = |position: usize| Entry {
             key: "a".into(),
@@ -144,8 +149,9 @@ mod tests {
         );
     }
 
-    /// While a third node joins, the leader needs that node's acknowledgement for every commit. A message sent before
-    /// the join must not commit later entries.
+    /// While a third node is joining the in-sync replicas, every commit also needs that node's acknowledgement. Here, a
+    /// batch from before the join arrives a second time. The duplicate must not commit the entry that was sent during
+    /// the join.
     #[test]
     fn retried_pre_join_batch_does_not_commit_later_entries() {
         let mut shard = sole_in_sync_follower();
@@ -166,6 +172,7 @@ mod tests {
         assert_eq!((shard.journal.len(), shard.journal.committed_len()), (2, 1));
     }
 
+    /// A batch from before a third node began to join arrives after a longer batch that was sent during the join.
     #[test]
     fn late_batch_from_before_a_join_commits_only_its_own_entries() {
         let mut shard = sole_in_sync_follower();

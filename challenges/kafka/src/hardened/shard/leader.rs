@@ -1,8 +1,9 @@
 //! The leader role: tracks each follower's progress and commits entries.
 //!
-//! The entries of a shard (a group of keys) form its *journal*. Its *leadership record* in lin-kv names the leader and
-//! the *in-sync* replicas, which must have an entry before it is committed. Each change of leader starts a new *epoch*.
-//! A *member* is one incarnation of a node, so a node that restarts becomes a different member.
+//! A *shard* is a group of keys, and its *journal* is its replicated log of entries. Each shard has a versioned
+//! *leadership record* in lin-kv, which names the leader and the *in-sync* replicas. An entry can be committed only
+//! when all in-sync replicas have it. Each change of leader starts a new *epoch*. A *member* is one incarnation of a
+//! node, so a node that restarts becomes a different member.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use crate::hardened::leadership::{Leadership, Member};
 use crate::hardened::retry::RetryTimer;
 use crate::hardened::wire::{Ack, AppendEntries, Batch};
 
-/// The maximum number of entries per batch for a node that is not in sync.
+/// The maximum number of entries that one batch carries to a node that is not in sync.
 const MAX_CATCH_UP_ENTRIES: usize = 10_000;
 
 /// The state of a leader.
@@ -23,7 +24,7 @@ const MAX_CATCH_UP_ENTRIES: usize = 10_000;
 pub struct Leader {
     /// Length of the journal at the beginning of the epoch.
     pub epoch_start_len: usize,
-    /// The replication progress of each node, by node index. The entry for this node is unused.
+    /// The replication progress of each node, by node index. The leader's own element is unused.
     pub progress: Vec<Progress>,
     /// The members that are joining the in-sync replicas, each with the journal length that it must reach.
     pub joining: BTreeMap<Member, usize>,
@@ -36,8 +37,8 @@ pub struct Progress {
     pub acked: usize,
     /// Number of entries that were sent.
     pub sent: usize,
-    /// Number of entries that the follower is assumed to have until its first acknowledgement, and 0 afterward.
-    /// Retransmissions skip these entries.
+    /// Number of entries that the leader assumes the follower already has. Retransmissions skip these entries. The
+    /// follower's first acknowledgement resets this field to 0.
     pub assumed_len: usize,
     /// The highest commit count (number of committed entries) that the follower has acknowledged.
     pub committed_acked: usize,
@@ -54,8 +55,8 @@ impl Leader {
     /// Creates the leader state for a new epoch.
     pub fn new(journal: &Journal, node_count: usize) -> Self {
         let committed = journal.committed_len();
-        // Start sending after the committed entries. In-sync members have them, and a node that lacks them requests a
-        // resend.
+        // Start sending after the committed entries. The in-sync replicas already have these entries. Any other node
+        // that lacks them will request a resend.
         let progress = Progress {
             sent: committed,
             assumed_len: committed,
@@ -68,7 +69,8 @@ impl Leader {
         }
     }
 
-    /// Returns whether the leader is waiting for an acknowledgement from `follower`.
+    /// Returns whether the leader is waiting for an acknowledgement from `follower`. `version` is the current version
+    /// of the leadership record.
     pub fn awaits_ack(&self, follower: usize, version: u64) -> bool {
         let progress = &self.progress[follower];
         progress.acked < progress.sent
@@ -76,8 +78,8 @@ impl Leader {
             || progress.acked_version < Some(version)
     }
 
-    /// Marks a follower's unacknowledged data as unsent if the retransmission timer has fired. Returns whether it has
-    /// fired.
+    /// Marks a follower's unacknowledged data as unsent if the retransmission timer has fired. Returns whether the
+    /// timer has fired.
     pub fn rewind_if_overdue(&mut self, follower: usize, now: Instant) -> bool {
         let progress = &mut self.progress[follower];
         if !progress.retry.take_fired(now) {
@@ -88,7 +90,7 @@ impl Leader {
         true
     }
 
-    /// Adds the unsent data for follower `node` to `batch`. Returns whether anything was added.
+    /// Adds to `batch` the data that has not yet been sent to the follower `node`. Returns whether anything was added.
     pub fn add_unsent_data(
         &mut self,
         shard_index: usize,
@@ -143,8 +145,9 @@ impl Leader {
 }
 
 impl Shard {
-    /// Returns the members that must have an entry before it is committed. Besides the in-sync replicas, this includes
-    /// the joining members, because lin-kv may record a join before this node hears the outcome.
+    /// Returns the members that must have an entry before it is committed. These are the in-sync replicas and the
+    /// joining members. A joining member counts because lin-kv may already list it as in sync before this node learns
+    /// that the join succeeded.
     pub fn required_members(&self) -> impl Iterator<Item = Member> {
         let in_sync = self
             .leadership
@@ -158,12 +161,12 @@ impl Shard {
     }
 
     /// Returns whether `follower` can commit entries as soon as it receives them, without waiting for the leader to
-    /// announce the commit. That is the case if it is the only required follower.
+    /// announce the commit. That is the case if the only required members are `follower` and the leader `me`.
     pub fn commits_on_receipt(&self, me: Member, follower: Member) -> bool {
         is_pair(self.required_members(), me, follower)
     }
 
-    /// On the leader, commits the entries that all required members have, and returns them. Commits nothing if fewer
+    /// On the leader, commits and returns the entries that every required member has stored. Commits nothing if fewer
     /// than `quorum` replicas are in sync. `incarnation_of` returns the current incarnation of each node.
     pub fn commit_replicated(
         &mut self,
@@ -180,7 +183,7 @@ impl Shard {
         let replicated_len = |member: Member| match leader.progress.get(member.node) {
             _ if member == me => self.journal.len(),
             Some(progress) if incarnation_of(member.node) == member.incarnation => progress.acked,
-            // A killed member has lost its entries.
+            // The member's node has restarted, and has therefore lost its entries.
             _ => 0,
         };
         let high_water_mark = self
@@ -224,7 +227,7 @@ impl Shard {
 mod tests {
     use super::*;
 
-    /// Creates a leader whose follower 1 has acknowledged all of an empty journal, under version 0.
+    /// Creates a leader with an empty journal. Follower 1 has acknowledged version 0 of the leadership record.
     fn idle_leader() -> Leader {
         let mut leader = Leader::new(&Journal::default(), 2);
         leader.progress[1].acked_version = Some(0);

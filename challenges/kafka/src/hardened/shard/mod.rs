@@ -1,9 +1,12 @@
-//! One node's state for one shard (a group of keys with one leader): the shard's journal of entries, the unanswered
-//! client requests, and the node's role.
+//! One node's state for one shard. A shard is a group of keys that share a leader. The state consists of the shard's
+//! journal (its log of entries), the unanswered client requests, and the node's role.
 //!
 //! The leader appends entries (module [`leader`]), and the other nodes replicate them (module [`follower`]). An entry
-//! is committed when every in-sync replica has it. Each in-sync replica therefore has all committed entries and can
-//! take over without fetching entries from others. There are no elections and no comparison of logs.
+//! is committed when every in-sync replica has it. Each in-sync replica therefore has all committed entries, and can
+//! become the leader without fetching any. Unlike in Raft, nodes neither vote nor compare their logs.
+//!
+//! A shard's *leadership record* names its leader and in-sync replicas. The record is stored in lin-kv, and nodes
+//! change it with compare-and-set. Each change of leader starts a new *epoch*.
 
 mod follower;
 mod leader;
@@ -20,13 +23,12 @@ use crate::hardened::requests::Requests;
 /// One node's state for a shard.
 #[derive(Debug)]
 pub struct Shard {
-    /// The latest known copy of the record in lin-kv that names the shard's leader and in-sync replicas. It is `None`
-    /// after a restart, until a peer sends a record.
+    /// The latest leadership record that this node knows. It is `None` after a restart, until a peer sends a record.
     pub leadership: Option<Leadership>,
-    /// A change to that record that this node has proposed, and whose outcome is unknown. The change may already have
-    /// taken effect.
+    /// A change to the leadership record that this node has proposed. The outcome is still unknown, so the change may
+    /// already have taken effect.
     pub pending: Option<PendingProposal>,
-    /// When lin-kv was last asked for the current record, or `None` if it never was.
+    /// When this node last asked lin-kv for the current record, or `None` if it has never asked.
     pub last_probe_at: Option<Instant>,
     pub journal: Journal,
     pub requests: Requests,
@@ -37,7 +39,7 @@ pub struct Shard {
 #[derive(Debug)]
 pub struct PendingProposal {
     pub proposal: Proposal,
-    /// When to retry the proposal, if lin-kv answered with an error.
+    /// When to retry the proposal. It is `None` until lin-kv answers with an error.
     pub retry_at: Option<Instant>,
 }
 
@@ -61,7 +63,7 @@ impl Shard {
         }
     }
 
-    /// Applies a newer leadership record. Returns whether the record starts a new epoch (the term of a new leader).
+    /// Applies a newer leadership record. Returns whether the record starts a new epoch.
     pub fn apply_leadership(
         &mut self,
         new_record: Leadership,
@@ -74,6 +76,7 @@ impl Shard {
             .map(|current_record| current_record.epoch);
         let is_new_epoch = epoch != Some(new_record.epoch);
         if is_new_epoch {
+            // Send all unanswered requests again, now to the new leader.
             self.requests.rewind();
             self.role = if new_record.leader == me {
                 Role::Leader(Leader::new(&self.journal, node_count))
@@ -85,27 +88,28 @@ impl Shard {
                 .joining
                 .retain(|joiner, _| !new_record.is_in_sync(*joiner));
         }
-        // Versions only increase, so a proposal for this version or an earlier one has already succeeded or failed.
+        // `proposal.to` is the proposed record. Versions only increase, so once the actual record has reached the
+        // proposed version, the proposal has either succeeded or failed.
         self.pending
             .take_if(|pending| pending.proposal.to.version <= new_record.version);
         self.leadership = Some(new_record);
         is_new_epoch
     }
 
-    /// Returns whether this node leads, as far as it knows.
+    /// Returns whether this node believes that it is the leader.
     pub fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// Returns the leader, or `None` if this node leads or has no leadership record.
+    /// Returns the leader if it is another node. Returns `None` if this node is the leader or has no leadership record.
     pub fn remote_leader(&self) -> Option<Member> {
         let leader = self.leadership.as_ref()?.leader;
         (!self.is_leader()).then_some(leader)
     }
 
-    /// Returns whether this follower has proposed itself as leader and is waiting for the outcome. It may then already
-    /// be the leader, with its current journal as the start of the new epoch. It must therefore not append or
-    /// acknowledge any more entries from the old leader.
+    /// Returns whether this follower has proposed itself as leader and is waiting for the outcome. If the proposal has
+    /// already succeeded, the follower's current journal is the starting point of the new epoch. The follower must
+    /// therefore not append or acknowledge any more entries from the old leader.
     pub fn is_taking_over(&self, me: Member) -> bool {
         let pending = self.pending.as_ref();
         !self.is_leader() && pending.is_some_and(|pending| pending.proposal.to.leader == me)

@@ -1,7 +1,8 @@
-//! How a leader is elected: a pre-vote, then a vote.
+//! The candidate role. An election has two stages: a pre-vote, and then the real vote.
 //!
-//! As in the `raft` crate, a node first asks whether a quorum would vote for it. This pre-vote does not increment the
-//! term, so a node that returns from a partition does not depose a working leader.
+//! In the *pre-vote*, a candidate asks the other nodes whether they would vote for it. The pre-vote does not increment
+//! the term, so a node that rejoins after a partition does not depose a working leader. The `raft` crate works the same
+//! way.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -37,7 +38,7 @@ impl Candidate {
 }
 
 impl Elector {
-    /// Starts a pre-vote, because the leader's heartbeats have stopped or the previous election has failed.
+    /// Starts a pre-vote. This is called when the leader's heartbeats have stopped or the previous election has failed.
     pub(super) fn request_pre_votes(&mut self, now: Duration) {
         let last_pre_vote_failed =
             matches!(&self.role, Role::Candidate(candidate) if candidate.is_in_pre_vote());
@@ -45,8 +46,8 @@ impl Elector {
         self.has_deferred = false;
         self.start_stage(now, Stage::PreVote, self.term + 1);
         if last_pre_vote_failed {
-            // The previous pre-vote failed too, so the node is probably partitioned from a quorum. It can retry less
-            // often, because it will hear from any existing leader once it reconnects.
+            // The last pre-vote failed, so this node probably cannot reach a quorum. Retrying less often is harmless:
+            // if there is a leader, this node will hear from it after reconnecting.
             self.election_at += self.timing.election_timeout * 2;
         }
     }
@@ -92,7 +93,8 @@ impl Elector {
         }
     }
 
-    /// Records a vote or pre-vote if it matches the current stage and term. Returns whether this node now has a quorum.
+    /// Records a vote or pre-vote, and returns whether this node now has a quorum. If the vote is for a different stage
+    /// or term, ignores it and returns `false`.
     fn record_vote(&mut self, from: &NodeId, stage: Stage, term: Term) -> bool {
         let majority = self.quorum();
         match &mut self.role {
@@ -104,8 +106,8 @@ impl Elector {
         }
     }
 
-    /// Becomes the leader of the current term, and requests a lease by sending the first renewals. The lease does not
-    /// start until a quorum has acknowledged them.
+    /// Makes this node the leader of the current term. The leader acquires and extends its lease by sending *renewal*
+    /// messages to its peers. The lease starts once a quorum has acknowledged the first renewals.
     fn become_leader(&mut self, now: Duration) {
         self.leader = Some(self.id.clone());
         self.last_leader = self.leader.clone();

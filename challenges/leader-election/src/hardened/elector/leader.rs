@@ -1,11 +1,11 @@
 //! The leader role: renews the lease, and resigns if the lease expires.
 //!
 //! The leader sends *renewals* to the voters in periodic *rounds*. A voter that receives a renewal *promises* not to
-//! vote for another node, for slightly longer than the lease duration.
+//! vote for another node. The promise lasts slightly longer than the lease duration.
 //!
-//! A renewal carries its send time, which the reply echoes. Suppose that a quorum has acknowledged renewals sent at
-//! time *t* or later. Each of those voters made its promise after *t*. The lease is therefore valid until *t* plus the
-//! lease duration, however late the replies arrive.
+//! A renewal carries its send time, and the voter's reply echoes that time. Suppose that a quorum has acknowledged
+//! renewals sent at time *t* or later. Each of those voters made its promise after *t*. The lease is therefore valid
+//! until *t* plus the lease duration, no matter how late the replies arrive.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::{Elector, Role};
 use crate::Term;
 use crate::hardened::message::Message;
 
-/// A node that was elected in the current term.
+/// The state of a node while it is the leader.
 #[derive(Debug)]
 pub(super) struct Leader {
     elected_at: Duration,
@@ -24,7 +24,7 @@ pub(super) struct Leader {
     round_started_at: Option<Duration>,
     /// The time at which the next renewals are due, either as a new round or as a retry.
     pub(super) renew_at: Duration,
-    /// The send time of the latest renewal that each voter has acknowledged.
+    /// For each voter, the send time of the latest renewal that it has acknowledged.
     acked_send_times: BTreeMap<NodeId, Duration>,
 }
 
@@ -38,8 +38,8 @@ impl Leader {
         }
     }
 
-    /// Returns the latest time *t* such that at least `voter_count` nodes have acknowledged a renewal sent at *t* or
-    /// later. Returns `None` if fewer nodes have acknowledged any renewal.
+    /// Returns the latest time *t* such that at least `voter_count` voters have acknowledged a renewal sent at or after
+    /// *t*. Returns `None` if fewer than `voter_count` voters have replied so far.
     fn acknowledged_since(&self, voter_count: usize) -> Option<Duration> {
         let mut send_times: Vec<Duration> = self.acked_send_times.values().copied().collect();
         send_times.sort_unstable_by(|a, b| b.cmp(a));
@@ -67,14 +67,15 @@ impl Elector {
         self.lease_until(leader).max(initial_deadline)
     }
 
-    /// Starts a new round of renewals. If the current round has no quorum yet, retries its unacknowledged
-    /// renewals instead.
+    /// Starts a new round of renewals. If a quorum has not acknowledged the current round yet, resends that round's
+    /// unacknowledged renewals instead.
     ///
-    /// A new round goes to all voters, so that all of them know the leader. To save messages, the leader requests
-    /// replies only from as many voters as a quorum needs, and picks those that replied most recently. The first round
-    /// of a term and all retries request a reply from every recipient.
+    /// A new round goes to all voters, so that all of them know the leader. To save messages, the leader requests only
+    /// as many replies as it needs for a quorum. It asks the voters that replied most recently. In the first round of a
+    /// term, and in every retry, all recipients must reply.
     pub(super) fn send_renewals(&mut self, now: Duration) {
-        // Truncate to microseconds, as on the wire, so that the times echoed in replies compare equal.
+        // Messages carry times in microseconds. Truncate `now` to the same precision, so that it equals the time that
+        // the replies echo.
         let sent_at_micros = now.as_micros() as u64;
         let now = Duration::from_micros(sent_at_micros);
         let retry_at = now + self.timing.retry_interval;
@@ -142,8 +143,8 @@ impl Elector {
         }
     }
 
-    /// Steps down because no quorum renewed the lease in time. Delays this node's next election so that other nodes can
-    /// run first.
+    /// Steps down, because too few voters acknowledged the renewals in time. This node then waits before it starts an
+    /// election, so that other nodes can become candidates first.
     pub(super) fn resign(&mut self, now: Duration) {
         self.role = Role::Follower;
         self.leader = None;

@@ -1,11 +1,11 @@
 //! The election algorithm as a pure state machine, with no disk, network or clock.
 //!
-//! Messages enter through [`step`](Elector::step) and time through [`tick`](Elector::tick). Both take the current time
+//! [`step`](Elector::step) handles a message, and [`tick`](Elector::tick) handles timeouts. Both take the current time
 //! of the node's monotonic clock. [`output`](Elector::output) returns the resulting actions, with the same contract as
 //! in the `raft` crate: **the term and the vote must be on disk before any message in the same output is sent.**
 //!
 //! Module `candidate` runs elections, module `leader` renews the lease, and module `voter` grants votes. A voter that
-//! receives a renewal makes a *promise*: it will not vote for another node for slightly longer than the lease. Module
+//! receives a renewal *promises* not to vote for another node. The promise lasts slightly longer than the lease. Module
 //! `participant` connects the elector to the [admission](raft::Admission) protocol, which decides when a node with an
 //! empty disk may vote.
 
@@ -29,10 +29,10 @@ use super::message::{Message, Packet};
 use super::timing::Timing;
 use crate::Term;
 
-/// The limit on unsent messages in the output, per node in the cluster. Replies wait in the output until a disk write
-/// finishes, so a hung write would let them pile up. At the limit, incoming messages are dropped, so that they cause no
-/// more replies. A peer sends fewer than ten requests per lease, so with a working disk the output stays far below the
-/// limit.
+/// Multiplied by the number of nodes, this constant gives the limit on unsent messages in the output. Replies wait in
+/// the output until a disk write finishes, so a hung write would let them pile up. At the limit, the node drops
+/// incoming messages and thus creates no more replies. A peer sends fewer than ten requests per lease, so with a
+/// working disk the output stays far below the limit.
 const MAX_UNSENT_PER_NODE: usize = 64;
 
 /// A node, which can be a voter, a candidate or the leader.
@@ -45,18 +45,19 @@ pub struct Elector {
 
     /// The latest term that the node has seen. It is persisted.
     term: Term,
-    /// The node that this node voted for in `term`, or the leader of that term. It is persisted.
+    /// This node's vote in `term`. If the node follows a leader without having voted, the leader counts as its vote.
+    /// The vote is persisted.
     voted_for: Option<NodeId>,
 
     role: Role,
     /// The leader of `term`, once it is known.
     leader: Option<NodeId>,
-    /// The most recent known leader. It determines the *order of succession*: when its lease ends, the other nodes
-    /// become candidates one after another, in list order, starting with the node after this leader.
+    /// The most recent known leader. When its lease ends, the other nodes become candidates one after another, in the
+    /// *order of succession*. That is the order of `nodes`, starting with the node after this leader.
     last_leader: Option<NodeId>,
-    /// The end of the node's promise not to vote for any node except the leader.
+    /// The time at which the node's promise expires. Until then, the node grants no votes.
     promise_until: Duration,
-    /// The time at which the node starts an election, unless it leads.
+    /// The time at which a follower or candidate starts an election. A leader ignores this field.
     election_at: Duration,
     /// Whether the node has postponed its own candidacy in favor of another candidate.
     has_deferred: bool,
@@ -83,8 +84,8 @@ impl Elector {
     /// Creates a node from the term and vote on its disk. `term` is 0 if the disk is empty, and `now` is the
     /// current time of the node's clock.
     ///
-    /// Promises are not persisted. Before a restarted node votes, it therefore waits until any promise that
-    /// it may have made has expired.
+    /// Promises are not persisted. A restarted node therefore does not vote until any promise from before the restart
+    /// has expired.
     pub fn new(
         id: NodeId,
         nodes: &[NodeId],
@@ -140,7 +141,7 @@ impl Elector {
         self.term
     }
 
-    /// Returns the time at which [`tick`](Self::tick) is due, unless a message arrives first.
+    /// Returns the time at which [`tick`](Self::tick) is due. An incoming message may change this time.
     pub fn deadline(&self) -> Duration {
         match &self.role {
             Role::Leader(leader) => leader.renew_at.min(self.resign_at(leader)),
@@ -209,7 +210,7 @@ impl Elector {
         self.nodes.len() / 2 + 1
     }
 
-    /// Changes the term and the vote, in memory and on disk.
+    /// Changes the term and the vote, and adds them to the output so that they are written to disk.
     fn persist_term_and_vote(&mut self, term: Term, voted_for: Option<NodeId>) {
         if term > self.term {
             self.leader = None;
@@ -227,8 +228,8 @@ impl Elector {
         }
     }
 
-    /// Returns the time at which the node starts an election if the leader's lease ends at `lease_end`. Nodes become
-    /// candidates one after another in list order, starting after the last leader.
+    /// Returns the time at which the node should start an election, given that the leader's lease ends at `lease_end`.
+    /// Nodes become candidates one after another, in the order of succession.
     fn staggered_election_deadline(&self, lease_end: Duration) -> Duration {
         lease_end + self.timing.stagger * (self.succession_rank(&self.id) + 1)
     }

@@ -1,6 +1,9 @@
-//! Connects the elector to [`Admission`], the protocol that decides when a node with an empty disk may vote. The
-//! elector has no log, so it reports every log as empty. A node that loses its disk forgets only its term, its vote,
-//! and whether it may have *promised* a leader not to vote for another node during the leader's lease.
+//! Connects the [`Elector`] (a node's election state machine) to [`Admission`], the protocol that decides when a node
+//! with an empty disk may vote. `Admission` was written for Raft. The elector has no log, so it always reports an empty
+//! log.
+//!
+//! A node that loses its disk forgets only its term, its vote, and whether it may be bound by a *promise*. A node makes
+//! a promise when it grants a lease to a leader: it will not vote for any other node until the lease has expired.
 
 use std::time::Duration;
 
@@ -12,8 +15,8 @@ use crate::Term;
 use crate::hardened::message::{Message, Packet};
 
 impl Elector {
-    /// Creates the [`Admission`] state for this elector at startup. `stored_state` is the state recovered from disk, if
-    /// any.
+    /// Creates the [`Admission`] for this elector at startup. `stored_state` is the admission state that was read from
+    /// disk, if any.
     pub(crate) fn admission(
         &self,
         stored_state: Option<AdmissionState>,
@@ -40,7 +43,8 @@ impl Participant for Elector {
         }
     }
 
-    /// Rejoins in `term`. As after any restart, the node waits until any promise that it may have made has expired.
+    /// Becomes a follower in `term` after a disk loss. The node may have made a promise before the loss, so it waits
+    /// for the full duration of a promise before it votes. A node also waits this long after an ordinary restart.
     fn rejoin(&mut self, now: Duration, term: Term) {
         self.persist_term_and_vote(term, None);
         self.role = Role::Follower;
@@ -58,7 +62,8 @@ impl Participant for Elector {
         }
     }
 
-    /// Returns a message that has no effect on its receiver. The message only transports admission data.
+    /// Returns a no-op message. `Admission` attaches its own data to the elector's messages, and uses this message when
+    /// the elector has nothing to send.
     fn carrier() -> Packet {
         let message = Message::Refused;
         Packet { term: 0, message }

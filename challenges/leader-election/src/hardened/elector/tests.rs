@@ -1,6 +1,7 @@
-//! Unit tests of a three-node cluster, with manual control of message delivery and clocks.
+//! Unit tests of a three-node cluster. The tests deliver the messages and advance the clocks themselves.
 //!
-//! The lease lasts 1000 ms. A voter that receives a lease renewal *promises* not to vote for another node for 1010 ms.
+//! The leader's lease lasts 1000 ms. When a voter receives a request to renew the lease, the voter makes a *promise*:
+//! it will not vote for another node during the next 1010 ms.
 
 use super::*;
 use crate::hardened::timing::CLOCK_RATE_ERROR;
@@ -13,6 +14,7 @@ fn node(position: usize) -> NodeId {
     format!("n{position}").into()
 }
 
+/// Creates a node that starts at time `now` and finds `term_and_vote` on its disk. Every node gets the random seed 1.
 fn elector(position: usize, term_and_vote: (Term, Option<NodeId>), now: Duration) -> Elector {
     let nodes = [0, 1, 2].map(node);
     Elector::new(
@@ -46,7 +48,7 @@ fn deliver_all(electors: &mut [Elector; 3], now: Duration, isolated_node: Option
     }
 }
 
-/// Creates three nodes. The first node becomes the leader at 1 s.
+/// Creates three nodes, and elects `n0` at 1000 ms. The lease and the voters' promises start at that time.
 fn cluster() -> [Elector; 3] {
     let mut electors = [0, 1, 2].map(|position| elector(position, (0, None), ms(0)));
     electors[0].tick(ms(1000));
@@ -59,7 +61,7 @@ fn packet(term: Term, message: Message) -> Packet {
     Packet { term, message }
 }
 
-/// Returns whether the elector's output grants its vote.
+/// Takes the elector's pending messages, and returns whether exactly one of them is `VoteGranted`.
 fn grants_vote(elector: &mut Elector) -> bool {
     let messages = elector.output().messages.into_iter();
     messages
@@ -74,9 +76,10 @@ fn leader_is_reported_until_lease_or_election_timeout_expires() {
     for elector in &electors {
         assert_eq!(elector.leader(ms(1999)), Some((node(0), 1)));
     }
+    // The leader's lease expires at 2000 ms.
     assert_eq!(electors[0].leader(ms(2000)), None);
-    // The next node in the list becomes a candidate 40 ms after its promise expires at 2010 ms. It then stops reporting
-    // the leader.
+    // The promise of `n1` expires at 2010 ms, and its election timeout expires 40 ms later. At that point, `n1` becomes
+    // a candidate and no longer reports a leader.
     assert_eq!(electors[1].leader(ms(2049)), Some((node(0), 1)));
     assert_eq!(electors[1].leader(ms(2050)), None);
 }
@@ -93,9 +96,10 @@ fn lease_starts_when_renewal_is_sent() {
     assert!(electors[0].leader(renew_at + lease).is_none());
 }
 
-/// Checks a drift at the 1% limit and a drift just above it. The leader's clock is slow by `rate_ratio`, and the
-/// voter's clock is accurate. The test takes the worst case, in which a vote request arrives just as the promise
-/// expires.
+/// The leader's lease must expire before a voter votes for another node, even if the leader's clock is slow. The
+/// voter's clock shows real time, and runs `rate_ratio` times as fast as the leader's clock. The test assumes the worst
+/// case, in which a vote request arrives just as the promise expires. A drift of 1% (`CLOCK_RATE_ERROR`) is safe, but
+/// 1.2% is not.
 #[test]
 fn lease_is_safe_up_to_one_percent_clock_drift() {
     let lease_overlaps_vote = |rate_ratio: f64| {
@@ -127,6 +131,7 @@ fn vote_is_persisted_together_with_its_reply() {
     let mut voter = elector(0, (0, None), ms(0));
     voter.step(ms(5), &node(1), packet(4, Message::Vote));
     let output = voter.output();
+    // One output contains both the vote to persist and the reply to send.
     assert_eq!(output.vote, Some((4, Some(node(1)))));
     assert_eq!(output.messages.len(), 1);
 }
@@ -202,8 +207,8 @@ fn undrained_output_is_bounded() {
     assert_eq!(voter.output().messages.len(), 1);
 }
 
-/// A restart resets the leader's clock. The send time in an acknowledgement from before the restart is therefore
-/// meaningless, and may look current. Only its term identifies such an acknowledgement as old.
+/// A restart resets the leader's clock. An acknowledgement echoes the time at which the leader sent its renewal, so an
+/// acknowledgement from before the restart may look recent. Only its term shows that the acknowledgement is old.
 #[test]
 fn stale_term_ack_does_not_grant_lease() {
     let mut restarted_node = elector(0, (1, Some(node(0))), ms(0));

@@ -1,5 +1,5 @@
-//! The voter role: grants votes and follows a leader. On every lease renewal, a voter makes a *promise* not to vote for
-//! another node for slightly longer than the lease.
+//! The voter role: grants votes and follows a leader. On every lease renewal, a voter *promises* not to vote for
+//! another node. The promise lasts slightly longer than the lease.
 
 use std::time::Duration;
 
@@ -26,9 +26,9 @@ impl Elector {
         if self.must_not_vote(now) {
             return;
         }
-        // `term` is the term that the candidate proposes. Advance to the term before it, so that a candidate is never
-        // more than one term ahead of a quorum. A node that has lost its disk relies on this to bound the terms in
-        // which it may have voted.
+        // `term` is the term that the candidate proposes. Advance to `term - 1`, so that a candidate is never more than
+        // one term ahead of a quorum. If a node loses its disk, it can then derive the highest term in which it may
+        // have voted.
         if term - 1 > self.term {
             self.enter_term(now, term - 1);
         }
@@ -39,10 +39,12 @@ impl Elector {
         self.defer_to(now, from);
     }
 
-    /// Postpones this node's own candidacy in favor of another candidate. The node never defers twice in a row, because
-    /// the other candidate may be unable to receive messages, and would then never win. If both nodes are candidates,
-    /// only the later one in the order of succession defers. That order is the node list, starting after the last
+    /// Postpones this node's own candidacy in favor of another candidate. The node never defers twice in a row. The
+    /// other candidate may be unable to receive messages, and waiting for it forever would leave the cluster without a
     /// leader.
+    ///
+    /// If both nodes are candidates, the node that comes later in the *order of succession* defers. That order is the
+    /// node list, starting after the last leader.
     fn defer_to(&mut self, now: Duration, other_candidate: &NodeId) {
         let should_defer = match &self.role {
             Role::Candidate(candidate) => {
@@ -81,19 +83,20 @@ impl Elector {
         self.send(from, Message::VoteGranted);
     }
 
-    /// Follows the leader of a term and promises not to vote for another node. If the term is stale, makes no
-    /// promise and returns false.
+    /// Follows the leader of a term and promises not to vote for another node. Returns `true` on success. If the term
+    /// is stale, makes no promise and returns `false`.
     ///
     /// The node may follow a new leader despite a promise to an earlier one. The quorum that elected the new leader
-    /// shares a voter with the quorum of every old lease. That voter's promise had expired, so the old leases have
-    /// expired too.
+    /// shares a voter with the quorum of every old lease. That voter could vote only after its promise had expired, so
+    /// the old leases have expired too.
     pub(super) fn follow_leader(&mut self, now: Duration, leader: &NodeId, term: Term) -> bool {
         if term < self.term {
             self.send(leader, Message::Refused);
             return false;
         }
         if term > self.term || self.voted_for.is_none() {
-            // Persist this before replying, so that the node cannot vote in this term after a restart.
+            // Persist the leader as this node's vote before replying, so that the node cannot vote in this term after a
+            // restart.
             self.persist_term_and_vote(term, Some(leader.clone()));
         }
         self.role = Role::Follower;

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The state that a node reports. The one-file Raft and the `raft` crate use the same field names.
+/// The state that a node reports. Both Raft implementations (`src/simple.rs` and the `raft` crate) use these field
+/// names.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 pub struct NodeState {
     role: String,
     term: u64,
-    /// The tail of the log. Every write has a unique value, so entries that compare equal are the same entry.
+    /// The newest entries of the log. Every write has a unique value, so two different entries never compare equal.
     log: Vec<Value>,
-    /// Number of entries before `log`.
+    /// The number of older entries that are omitted from `log`.
     before: usize,
     /// The commit index, which is the number of committed entries.
     committed: usize,
@@ -24,16 +25,17 @@ impl NodeState {
     }
 }
 
-/// An entry that some node has considered committed.
+/// An entry that some node has reported as committed.
 struct CommittedEntry {
     entry: Value,
-    /// The current term of the node that first reported the commit.
+    /// The term of the first node that reported the commit, at the time of that report.
     term: u64,
 }
 
-/// The current states of all nodes, and the leaders and commits observed so far.
+/// The current state of each node, and a record of all leaders and commits observed so far.
 pub struct Invariants {
     states: Vec<NodeState>,
+    /// For each term, the index of the first node that reported itself as the leader.
     leaders: BTreeMap<u64, usize>,
     committed: Vec<CommittedEntry>,
     /// Whether any node has removed entries from its log.

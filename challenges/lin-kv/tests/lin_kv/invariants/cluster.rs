@@ -1,5 +1,6 @@
 //! A five-node cluster in which the test controls all messages and timeouts. Each node has its own clock, so a reply
-//! can be delayed without causing a timeout. The nodes run either the one-file Raft or the `raft` crate.
+//! can be delayed without causing a timeout. The nodes run one of two Raft implementations: the lesson's single-file
+//! version or the `raft` crate.
 
 use eddy_bench::simulation::ms;
 use lin_kv::Strategy;
@@ -11,11 +12,12 @@ use super::check::Invariants;
 use super::{Replication, TermPlan};
 use crate::support::controlled_node::ControlledNode;
 
-/// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide
-/// counting bugs.
+/// The cluster has five nodes. With only three, the leader and any follower would be a quorum, which would hide bugs in
+/// counting votes and acknowledgments.
 const NODES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 
-/// Nodes n0 and n1 alternate as leader. For each of them, this lists the two followers that complete its quorum.
+/// Nodes n0 and n1 take turns as the leader. `QUORUMS[leader]` lists the two followers that form a quorum with
+/// `leader`.
 const QUORUMS: [[usize; 2]; 2] = [[2, 3], [3, 4]];
 
 /// A message between two nodes.
@@ -29,13 +31,13 @@ pub struct Cluster {
     strategy: Strategy,
     nodes: Vec<ControlledNode>,
     pub invariants: Invariants,
-    /// The node that leads, or tries to lead, the current term: n0 or n1.
+    /// The current leader, or the candidate in the next election. This is always 0 or 1.
     candidate: usize,
     /// Undelivered messages from the current term, oldest first.
     in_flight: Vec<Message>,
     /// Undelivered messages from the previous term.
     delayed: Vec<Message>,
-    /// The number of writes in all terms so far. It gives each write a unique value.
+    /// The number of writes so far, across all terms. Each write uses its number as a unique value.
     write_count: usize,
 }
 
@@ -44,13 +46,15 @@ impl Cluster {
         let start = |id: &&str| {
             let node = ControlledNode::start(id, &NODES, move |cx| {
                 let disk = || Ok(Disks::default().open(cx.id(), &mut cx.rng()));
-                // Use a short request timeout, so that writes expire within their term. Otherwise the `raft` crate
-                // would propose them again to every new leader. The logs would then grow too long to check, because a
-                // node reports only the last few entries of its log.
+                // Use a short request timeout, so that a write expires before the next election. Otherwise the `raft`
+                // crate would propose the write again to every new leader. The logs would then grow too long to check,
+                // because a node reports only the last few entries of its log.
                 strategy.node(cx, disk, Options::with_request_timeout(ms(100)))
             });
             node.expect("the node starts")
         };
+        // A node reports its state only if it starts while `watch_states` is on. The invariant checks need those
+        // reports.
         glomers::watch_states(true);
         let nodes = NODES.iter().map(start).collect();
         glomers::watch_states(false);
@@ -65,12 +69,12 @@ impl Cluster {
         }
     }
 
-    /// Makes the next candidate start an election, and delivers messages to all nodes. Returns whether the candidate
-    /// wins.
+    /// Makes `self.candidate` start an election, and delivers messages until the candidate wins or none are left.
+    /// Returns whether the candidate won.
     pub fn run_election(&mut self) -> bool {
         if self.strategy == Strategy::Raft {
-            // Advance all clocks, because the `raft` crate denies pre-votes for one election timeout after a
-            // message from a leader.
+            // In the `raft` crate, a node denies pre-votes if it has heard from a leader within the last election
+            // timeout. Advance all clocks past that period.
             for node in 0..NODES.len() {
                 self.nodes[node].run_for(Config::default().election_timeout.start);
                 self.observe(node);
@@ -150,7 +154,8 @@ impl Cluster {
         panic!("n{node} has been silent for two seconds");
     }
 
-    /// Takes the messages that a node has sent to other nodes, and checks the sender's state.
+    /// Moves the messages that node `src` has sent to other nodes into `in_flight`. If the node has reported a new
+    /// state, checks the invariants.
     fn observe(&mut self, src: usize) {
         #[derive(Deserialize)]
         struct Envelope<'a> {

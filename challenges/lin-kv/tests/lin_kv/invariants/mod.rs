@@ -1,10 +1,12 @@
-//! An exhaustive search over sequences of short leader terms, with Raft's invariants checked on the nodes' states
-//! after every message.
+//! An exhaustive search over sequences of short leader terms. After every message, the search checks Raft's invariants
+//! against the nodes' states.
 //!
-//! Runs under a nemesis rarely reach the hard cases of Raft. In those runs, a leader always has writes in its own term,
-//! replies arrive long before the next election ends, and a wrong commit is detected only if a client later reads it.
-//! In this search, two of five nodes alternate as leader, and every sequence of leader behaviors is tried. Messages
-//! that are not delivered during a term arrive at the end of the next leader's term.
+//! Tests with random faults rarely reach the hard cases of Raft. In such tests, every leader receives writes during its
+//! term, and replies arrive long before the next election ends. Also, an incorrectly committed entry is detected only
+//! if a client later reads it.
+//!
+//! In this search, two of the five nodes alternate as leader, and every sequence of leader behaviors is tried. A
+//! message that is not delivered during its own term arrives at the end of the next term.
 
 mod check;
 mod cluster;
@@ -19,8 +21,8 @@ use self::cluster::Cluster;
 /// A leader's behavior during its term.
 #[derive(Clone, Copy, Debug)]
 struct TermPlan {
-    /// The number of writes that the leader accepts. The range from zero to two covers three cases: no new entries,
-    /// fewer entries than the other leader, and more entries than the other leader.
+    /// The number of writes that the leader accepts, from zero to two. This range is enough for a leader to append no
+    /// entries, fewer entries than the other leader, or more entries than the other leader.
     write_count: usize,
     replication: Replication,
 }
@@ -32,9 +34,9 @@ enum Replication {
     None,
     /// Only the node that leads the next term.
     OtherLeader,
-    /// Two followers, which complete a quorum.
+    /// Two followers. Together with the leader, they form a quorum.
     Quorum,
-    /// The same two followers store the log, but their acknowledgements are delayed.
+    /// Like `Quorum`, but the followers' acknowledgements are delayed.
     QuorumWithLateAcks,
 }
 
@@ -42,7 +44,8 @@ struct Search {
     strategy: Strategy,
     /// Maximum number of terms in a run.
     max_depth: usize,
-    /// The states that have been explored. Each consists of the nodes' states and whether acknowledgements are delayed.
+    /// The search states that have been explored. Each search state holds the states of all nodes, and a flag that is
+    /// true if the last term's acknowledgements are still in flight.
     visited_states: Vec<(Vec<NodeState>, bool)>,
     runs: usize,
     runs_with_commits: usize,
@@ -50,7 +53,8 @@ struct Search {
 }
 
 impl Search {
-    /// Runs the terms in `plans`, and then explores every continuation in which each candidate wins its election.
+    /// Runs the terms in `plans` on a new cluster, and then recursively tries every plan for the next term. The
+    /// recursion stops at `max_depth`, at a visited state, or if the next candidate loses its election.
     fn explore(&mut self, plans: &[TermPlan]) {
         let mut cluster = Cluster::new(self.strategy);
         let run_terms = || {
@@ -120,8 +124,8 @@ fn one_file_raft_upholds_invariants_under_alternating_leaders() {
 
 #[test]
 fn raft_crate_upholds_invariants_under_alternating_leaders() {
-    // A search of depth 4 takes three times as long with the `raft` crate as with the one-file Raft. Only the long test
-    // runs of `make sim`, which set `EDDY_SIM_REPORT`, search that deep.
+    // A search of depth 4 takes three times as long with the `raft` crate as with the one-file Raft, so this test
+    // normally uses depth 3. It uses depth 4 in the long test suite (`make sim`), which sets `EDDY_SIM_REPORT`.
     let is_deep_search = std::env::var_os("EDDY_SIM_REPORT").is_some();
     assert_invariants_hold(Strategy::Raft, if is_deep_search { 4 } else { 3 });
 }

@@ -1,4 +1,4 @@
-//! Stores the files of an archive, which holds the orders that were evicted from memory, in a directory.
+//! Stores an archive's files in a directory. The archive holds the orders that were evicted from memory.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -10,11 +10,11 @@ use raft::DiskWriteFuture;
 
 use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
-/// Prefix of the file names. The file number follows it.
+/// The prefix of every archive file's name. The rest of the name is the file number.
 const PREFIX: &str = "archive-";
 
-/// Archive files in a directory, which may also contain unrelated files. Writes run on another thread, so that the
-/// node can keep handling messages.
+/// A directory that stores archive files. It may also contain unrelated files. Files are written on another thread, so
+/// that the node can keep handling messages.
 pub struct Directory(PathBuf);
 
 impl Directory {
@@ -36,6 +36,7 @@ impl Files for Directory {
             fill(&mut file)?;
             file.flush()?;
             file.get_ref().sync_all()?;
+            // Sync the directory too, so that the entry for the new file is durable.
             File::open(dir)?.sync_all()
         };
         Box::pin(async move {

@@ -1,4 +1,4 @@
-//! Stores archive files on simulated disks. The disks survive node crashes and keep a count of reads.
+//! Simulated disks for archive files. The disks survive node crashes, and count how often they are read.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use super::{Contents, FileNumber, Files, Fill, ReadAt};
 
 type FileMap = BTreeMap<FileNumber, Arc<[u8]>>;
 
-/// The files of a cluster, by node. Clones share the same files.
+/// The simulated disks of a cluster, one per node. Clones share the same files.
 #[derive(Clone, Default)]
 pub struct MemoryFiles {
     nodes: Rc<RefCell<BTreeMap<String, FileMap>>>,
@@ -23,7 +23,7 @@ pub struct MemoryFiles {
 }
 
 impl MemoryFiles {
-    /// Creates empty disks on which syncing a file takes `sync_time`.
+    /// Creates empty disks. Syncing a file to one of these disks takes `sync_time`.
     pub fn new(sync_time: Duration) -> Self {
         Self {
             sync_time,
@@ -31,7 +31,7 @@ impl MemoryFiles {
         }
     }
 
-    /// Returns the files of a node, including any that a crash left incomplete.
+    /// Returns a handle to a node's files. Some of the files may be incomplete because of a crash.
     pub fn of(&self, node: &str) -> NodeFiles {
         NodeFiles {
             node: node.to_owned(),
@@ -44,14 +44,14 @@ impl MemoryFiles {
         self.reads.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of bytes in the files of a node.
+    /// Returns the total size of a node's files, in bytes.
     pub fn bytes(&self, node: &str) -> usize {
         let nodes = self.nodes.borrow();
         let files = nodes.get(node).into_iter().flat_map(BTreeMap::values);
         files.map(|file| file.len()).sum()
     }
 
-    /// Applies `damage` to the bytes of each of a node's files.
+    /// Corrupts a node's files by calling `damage` on the contents of each file.
     pub fn damage(&self, node: &str, damage: impl Fn(&mut [u8])) {
         let mut nodes = self.nodes.borrow_mut();
         for file in nodes.entry(node.to_owned()).or_default().values_mut() {
@@ -80,7 +80,8 @@ impl Files for NodeFiles {
         Box::pin(async move {
             let mut bytes = Vec::new();
             fill(&mut bytes)?;
-            // A crash during the sync leaves only the first half of the file.
+            // Store only half of the file until the sync has finished, so that a crash during the sync leaves an
+            // incomplete file.
             let first_half = bytes[..bytes.len() / 2].into();
             self.with_files(|files| files.insert(number, first_half));
             if !self.cluster_files.sync_time.is_zero() {

@@ -1,13 +1,14 @@
-//! A node's archive, which stores idle order and restock records after they are evicted from memory.
+//! A node's on-disk archive. Each order and each restock has a *record*. When a record has not been used for a while,
+//! the node moves it from memory to the archive.
 //!
-//! An archive is a list of immutable segments, each a hash table in a file. A lookup takes two short reads per
-//! segment and needs no index in memory. New records are written as a new segment. In the background, the newest
-//! segments are merged if they are of similar size (a log-structured merge tree, O'Neil et al., 1996). Segment
-//! sizes therefore grow geometrically, and the number of segments grows logarithmically.
+//! An archive is a list of immutable *segments*. Each segment is a file that contains a hash table. A lookup takes two
+//! short reads per segment and needs no index in memory. New records are written as a new segment. In the background,
+//! the newest segments are merged if they are of similar size, as in a log-structured merge tree (O'Neil et al., 1996).
+//! Segment sizes therefore grow geometrically, and the number of segments grows logarithmically.
 //!
-//! The node's Raft log lists the current segments. It also holds the snapshots of the shards, which omit the archived
-//! records. An atomic rewrite of that log switches from the old segments to the new ones. A crash just before or after
-//! the rewrite leaves unreferenced files, which the node removes when it next starts.
+//! The node's Raft log lists the current segments. The log also holds a snapshot of each shard, without the archived
+//! records. To switch to a new list of segments, the node rewrites the log atomically. A crash just before or after the
+//! rewrite leaves unreferenced files, which the node removes when it next starts.
 
 #[cfg(unix)]
 mod directory;
@@ -30,9 +31,11 @@ use segment::{Item, Segment};
 
 use crate::hardened::shop::{Record, ShardId};
 
-/// A segment is merged with all newer segments if it has fewer than `GROWTH_FACTOR` times as many records as they have
-/// together. With a factor of 2, a record is written about log2(records in the archive / records in a new segment)
-/// times. A larger factor rewrites records more often, and a smaller one leaves more segments to search.
+/// Each segment should hold at least this many times as many records as all newer segments combined. A segment that
+/// holds fewer records is merged with all newer segments.
+///
+/// With a factor of 2, each record is written about log2(records in the archive / records in a new segment) times. A
+/// larger factor rewrites records more often, and a smaller factor leaves more segments to search.
 const GROWTH_FACTOR: u64 = 2;
 
 /// Identifies a file. Numbers are not reused.
@@ -41,7 +44,7 @@ pub type FileNumber = u64;
 /// A callback that writes the contents of a new file. It may run on another thread.
 pub type Fill = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
-/// The contents of a file.
+/// A shared handle for reading the contents of a file.
 pub type Contents = Arc<dyn ReadAt>;
 
 /// An immutable file that supports random access.
@@ -71,16 +74,16 @@ pub trait Files: 'static {
 /// The archive of a node.
 pub(crate) struct Archive {
     files: Rc<dyn Files>,
-    /// The segments, oldest first. If several have a record with the same key, the newest segment wins.
+    /// The segments, oldest first. If several segments contain the same key, the newest segment wins.
     segments: Vec<Segment>,
     next_file_number: FileNumber,
     /// The indexes of the segments that are being merged, or `None` if no merge is in progress.
     merge_range: Option<Range<usize>>,
-    /// The files of segments that a merge has replaced, but that the log on disk still references.
+    /// The input files of finished merges. They must be kept as long as the Raft log on disk references them.
     replaced_files: Vec<FileNumber>,
 }
 
-/// A segment to be written.
+/// A plan for writing a new segment: its file number, and the callback that writes its contents.
 pub(crate) struct SegmentPlan {
     pub(crate) number: FileNumber,
     pub(crate) fill: Fill,
@@ -126,7 +129,7 @@ impl Archive {
         self.segments.iter().map(Segment::number).collect()
     }
 
-    /// Returns a record of a shard, if the archive has it.
+    /// Returns the record that `shard` has stored under `key`, or `None` if the archive has no such record.
     ///
     /// # Errors
     ///
@@ -160,8 +163,8 @@ impl Archive {
         Ok(records)
     }
 
-    /// Plans a new segment with `records`, or returns `None` if there are none. The caller writes the segment and
-    /// then calls [`add_segment`](Self::add_segment).
+    /// Returns a plan for a new segment that holds `records`, or `None` if `records` is empty. The caller writes the
+    /// segment and then calls [`add_segment`](Self::add_segment).
     ///
     /// # Errors
     ///
@@ -177,8 +180,8 @@ impl Archive {
         Ok((!items.is_empty()).then(|| self.new_plan(Vec::new(), items)))
     }
 
-    /// Plans to merge the newest segments, if several are of similar size and no merge is in progress. The caller
-    /// writes the merged segment and then calls [`finish_merge`](Self::finish_merge).
+    /// Returns a plan for merging the newest segments. Returns `None` if they do not need merging, or if a merge is
+    /// already in progress. The caller writes the merged segment and then calls [`finish_merge`](Self::finish_merge).
     pub(crate) fn plan_merge(&mut self) -> Option<SegmentPlan> {
         let mut first = self.segments.len().checked_sub(1)?;
         let mut item_count = self.segments[first].count();
@@ -216,8 +219,8 @@ impl Archive {
         Ok(())
     }
 
-    /// Replaces the inputs of the current merge with the merged segment, whose file has been written. The input
-    /// files remain until the log stops referencing them (see [`remove_replaced`](Self::remove_replaced)).
+    /// Replaces the inputs of the current merge with the merged segment. The caller must have written that segment's
+    /// file. The input files remain on disk until [`remove_replaced`](Self::remove_replaced) is called.
     ///
     /// # Errors
     ///
@@ -232,7 +235,8 @@ impl Archive {
         Ok(())
     }
 
-    /// Removes the files of replaced segments. The log on disk must no longer reference them.
+    /// Removes the input files of finished merges. Call this only after the Raft log on disk has stopped referencing
+    /// them.
     ///
     /// # Errors
     ///

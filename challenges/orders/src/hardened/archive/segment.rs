@@ -1,12 +1,13 @@
-//! A segment of the archive: an immutable hash table in a file, sorted by hash. Each *item* of the table is the record
-//! of an order or a restock, with its shard and key.
+//! The archive stores the records of old orders and restocks in immutable files called *segments*. Each segment is a
+//! hash table. Each *item* in the table holds a record, its shard and its key. The items are sorted by hash.
 //!
-//! The file begins with the buckets, each a sequence of items. The directory follows, with the offset and checksum
-//! of each bucket and the end offset of the last bucket. The footer has the offset of the directory, the number of
-//! items, and the base-2 logarithm of the number of buckets. All numbers are little-endian.
+//! A segment has three parts. First come the *buckets*, each a sequence of items. Next is the *directory*, which lists
+//! the offset and checksum of each bucket, and then the end offset of the last bucket. Last is the *footer*, which
+//! holds the directory's offset, the item count, and the base-2 logarithm of the bucket count. All numbers are
+//! little-endian.
 //!
-//! Corruption must not make a stored key appear to be missing, because the record is what prevents a retried request
-//! from taking effect twice. A lookup therefore verifies the checksum of the whole bucket.
+//! A stored record prevents a retried request from taking effect twice, so corruption must never make a record appear
+//! to be missing. A lookup therefore verifies the checksum of the whole bucket.
 
 use std::cmp::Reverse;
 use std::io::{self, ErrorKind, Write};
@@ -23,11 +24,11 @@ const MAGIC: [u8; 8] = *b"ARCHIVE1";
 /// Size of the footer: three 64-bit integers and the magic bytes.
 const FOOTER_BYTES: u64 = 32;
 
-/// Size of a bucket's entry in the directory.
+/// Size of a bucket's entry in the directory: a 64-bit offset and a 64-bit checksum.
 const DIRECTORY_ENTRY_BYTES: u64 = 16;
 
-/// Average number of items per bucket. Larger buckets make lookups read more, and smaller ones make the directory
-/// larger.
+/// Average number of items per bucket. With larger buckets, each lookup reads more bytes. With smaller buckets, the
+/// directory grows.
 const ITEMS_PER_BUCKET: u64 = 16;
 
 /// A record in a segment. Items are ordered by hash.
@@ -70,14 +71,14 @@ impl Item {
 
 /// Returns the hash of a key, which determines its bucket.
 pub(super) fn hash_of(shard: ShardId, key: &str) -> u64 {
-    // Mix the hash further. Its high bits select the bucket, and FNV-1a barely mixes the last bytes of a key into
-    // those bits.
+    // The high bits of the hash select the bucket, but the last bytes of a key barely affect those bits in FNV-1a (the
+    // algorithm of `stable_hash_with`). The result therefore needs an extra mixing step.
     let hash = stable_hash_with(shard.into(), key.as_bytes());
     (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd)
 }
 
-/// Writes a segment that merges `items`, which must be sorted, with `older_segments`. For each key, the newest item
-/// wins.
+/// Merges `older_segments` and `items` into a new segment. The segments must be listed from oldest to newest, and
+/// `items` must be sorted. If a key occurs more than once, its newest item wins.
 pub(super) fn write(
     file: &mut dyn Write,
     older_segments: &[Segment],
@@ -145,6 +146,7 @@ impl Segment {
         let footer: [u8; FOOTER_BYTES as usize] = read_array(&contents, footer_offset)?;
         let [directory_offset, count, bucket_bits] =
             [0, 8, 16].map(|offset| read_u64(&footer, offset));
+        // The directory ends with 8 extra bytes, which hold the end offset of the last bucket.
         let is_valid = footer[24..] == MAGIC
             && bucket_bits < 48
             && directory_offset
@@ -234,6 +236,7 @@ impl Segment {
 
     /// Reads the bytes of a bucket and verifies their checksum.
     fn read_bucket(&self, bucket: u64) -> io::Result<Vec<u8>> {
+        // Read the bucket's directory entry and the following offset, which is where the bucket ends.
         let entry: [u8; 24] = read_array(
             &self.contents,
             self.directory_offset + bucket * DIRECTORY_ENTRY_BYTES,
@@ -270,7 +273,7 @@ impl Segment {
     }
 }
 
-/// An iterator over the items of a segment, which reads one bucket at a time.
+/// An iterator over the items of a segment. It reads one bucket at a time.
 pub(super) struct Items {
     segment: Segment,
     bucket: u64,
@@ -297,8 +300,8 @@ impl Iterator for Items {
     }
 }
 
-/// Merges sorted sources, which are listed from oldest to newest. If several have an item with the same key, the newest
-/// source wins.
+/// A merge of several sorted sources, which are listed from oldest to newest. If a key occurs in more than one source,
+/// the item from the newest source wins.
 struct Merge {
     sources: Vec<Source>,
 }
@@ -340,7 +343,8 @@ impl Merge {
     fn next(&mut self) -> io::Result<Option<Item>> {
         let heads = self.sources.iter().enumerate();
         let heads = heads.filter_map(|(index, source)| Some((index, source.head.as_ref()?)));
-        // `max_by_key` breaks ties in favor of the last element, which is the newest source.
+        // Find the smallest head. In a tie, the last (newest) source must win. `min_by_key` would pick the first, so
+        // use `max_by_key` with `Reverse`.
         let winner = heads.max_by_key(|(_, head)| Reverse(head.sort_key()));
         let Some(winner) = winner.map(|(index, _)| index) else {
             return Ok(None);

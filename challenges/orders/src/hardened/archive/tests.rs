@@ -1,4 +1,5 @@
-//! Compares the archive with an in-memory map, including after crashes and corruption.
+//! Tests the archive by comparing it with an in-memory map (the model). Also tests how the archive handles crashes and
+//! corrupt files.
 
 use eddy_bench::seed::Seed;
 use rand::RngExt;
@@ -24,18 +25,23 @@ fn add_records(archive: &mut Archive, records: &Model) {
     let records = records
         .iter()
         .map(|((shard, key), record)| (*shard, key, record));
-    let plan = archive.plan_segment(records).expect("records are JSON");
+    let plan = archive
+        .plan_segment(records)
+        .expect("the records serialize");
     let SegmentPlan { number, fill } = plan.expect("there are records");
     block_on_write(archive.files().create(number, fill));
     archive.add_segment(number).expect("an intact file");
     if let Some(SegmentPlan { number, fill }) = archive.plan_merge() {
-        assert!(archive.plan_merge().is_none(), "a merge is in progress");
+        assert!(
+            archive.plan_merge().is_none(),
+            "only one merge may run at a time"
+        );
         block_on_write(archive.files().create(number, fill));
         archive.finish_merge(number).expect("an intact file");
     }
 }
 
-/// Generates up to `count` random records, from 1,000 possible keys in each of two shards.
+/// Generates between 1 and `count` random records. Each record belongs to one of two shards and has one of 1,000 keys.
 fn random_records(rng: &mut impl rand::Rng, count: usize) -> Model {
     let mut records = Model::new();
     for _ in 0..rng.random_range(1..=count) {
@@ -67,7 +73,7 @@ fn lookup_returns_the_latest_record() {
     for seed in 0..20 {
         let mut rng = Seed(seed).stream("archive");
         let files = MemoryFiles::default();
-        let mut archive = open(&files, &[]).expect("no files");
+        let mut archive = open(&files, &[]).expect("an empty archive opens");
         let mut model = Model::new();
         for _ in 0..20 {
             let records = random_records(&mut rng, 100);
@@ -104,11 +110,12 @@ fn unreferenced_segment_is_discarded_after_a_crash() {
         entries.collect()
     };
     let files = MemoryFiles::default();
-    let mut archive = open(&files, &[]).expect("no files");
+    let mut archive = open(&files, &[]).expect("an empty archive opens");
     let model = records(0..300);
     add_records(&mut archive, &model);
     let (referenced_segments, bytes) = (archive.segments(), files.bytes("n0"));
-    // The second segment is merged with the first, whose file is not removed yet.
+    // Adding a second segment triggers a merge. The file of the first segment stays on disk, because the test does not
+    // call `remove_replaced`.
     add_records(&mut archive, &records(200..700));
     assert_eq!(archive.segments().len(), 1);
     assert_ne!(archive.segments(), referenced_segments);
@@ -120,26 +127,28 @@ fn unreferenced_segment_is_discarded_after_a_crash() {
 #[test]
 fn segment_count_and_lookup_reads_are_bounded() {
     let files = MemoryFiles::default();
-    let mut archive = open(&files, &[]).expect("no files");
+    let mut archive = open(&files, &[]).expect("an empty archive opens");
     for batch in 0..200 {
         let records = (0..10).map(|index| ((0, format!("order/o{batch}-{index}")), record(index)));
         add_records(&mut archive, &records.collect());
     }
     let segments = archive.segments().len();
-    assert!(segments <= 8, "{segments} segments of 2,000 records");
+    assert!(segments <= 8, "{segments} segments for 2,000 records");
     let before = files.reads();
     assert_eq!(archive.get(0, "order/unknown").expect("intact files"), None);
+    // A lookup takes two reads per segment, and a missing key is looked up in every segment.
     assert_eq!(files.reads() - before, 2 * segments as u64);
 }
 
 #[test]
 fn corrupt_record_is_reported_as_an_error() {
     let files = MemoryFiles::default();
-    let mut archive = open(&files, &[]).expect("no files");
+    let mut archive = open(&files, &[]).expect("an empty archive opens");
     add_records(&mut archive, &[((0, "order/o1".into()), record(1))].into());
     files.damage("n0", |bytes| bytes[10] ^= 1);
     assert!(open(&files, &archive.segments()).is_err());
-    // A file can also be corrupted after it is opened, so a lookup verifies its bucket again.
+    // A file can also become corrupt after the archive has opened it. A lookup must therefore verify the checksum of
+    // the hash bucket that it reads.
     let contents = files.of("n0").open(1).expect("the file exists");
     let segment = Segment::open(1, contents).expect("the footer is intact");
     let hash = segment::hash_of(0, "order/o1");
@@ -149,8 +158,8 @@ fn corrupt_record_is_reported_as_an_error() {
 #[test]
 fn open_detects_every_bit_flip() {
     let files = MemoryFiles::default();
-    let mut archive = open(&files, &[]).expect("no files");
-    // Seventeen records need two buckets.
+    let mut archive = open(&files, &[]).expect("an empty archive opens");
+    // A segment has one hash bucket per 16 records, so 17 records give it two buckets.
     let records = (0..17).map(|index| ((0, format!("o{index}")), Record::default()));
     add_records(&mut archive, &records.collect());
     for bit in 0..8 * files.bytes("n0") {

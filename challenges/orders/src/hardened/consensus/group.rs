@@ -1,12 +1,13 @@
-//! One node's member of a Raft group, which is that node's replica of a shard.
+//! One node's replica of a shard. The replicas of a shard form a Raft group, and [`Group`] is this node's part of it.
 //!
-//! The shard keeps a *record* for each order and restock. Records that have not been used recently are evicted from
-//! memory to the node's *archive* on disk. An order is *open* while its two-phase commit is unfinished at this shard.
+//! A shard keeps a *record* for each order and for each restock (a request that adds stock). Records that have not been
+//! used recently are evicted from memory to the node's *archive* on disk. An order is *open* until this shard has
+//! finished its part of the order's two-phase commit.
 //!
-//! An idle group goes to sleep. The leader attaches a sleep request to its heartbeats, and sleeps once all
-//! followers have agreed. A follower agrees only if it has committed the whole log. A sleeping group sends nothing
-//! and checks no deadlines, until a request or a message with new information wakes it. Each replica sleeps and
-//! wakes independently, and correctness does not depend on sleep.
+//! An idle group goes to sleep. The leader attaches a sleep request to its heartbeats, and sleeps once all followers
+//! have agreed. A follower agrees only if it has committed the whole log. A sleeping group sends nothing and ignores
+//! Raft's timeouts. It wakes when a client request arrives, or when a Raft message brings new information. Each replica
+//! wakes independently of the others. Sleep is only an optimization, and does not affect correctness.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,8 +26,8 @@ use crate::hardened::archive::Archive;
 use crate::hardened::placement::Ranking;
 use crate::hardened::shop::{self, Command, Order, Output, Shard, ShardId, order_key};
 
-/// Time without requests after which a group goes to sleep. Failover takes longer in a sleeping group, because a
-/// dead leader goes unnoticed until a request needs it.
+/// A group goes to sleep after this long without a client request. Failover takes longer in a sleeping group, because
+/// nobody notices a dead leader until the next request arrives.
 const SLEEP_AFTER: Duration = Duration::from_secs(2);
 
 /// The leader's request to put the group to sleep. A follower acknowledges the request by echoing it.
@@ -34,7 +35,7 @@ const SLEEP_AFTER: Duration = Duration::from_secs(2);
 pub(super) struct SleepRequest {
     shard: ShardId,
     term: Term,
-    /// Index of the last entry of the log.
+    /// The leader's commit index. The group is idle, so this is also the index of the last log entry.
     index: Index,
 }
 
@@ -46,29 +47,32 @@ pub(super) struct RecordCounts {
     pub(super) in_use: usize,
 }
 
-/// A replica of a shard.
+/// This node's replica of a shard, including its part of the shard's Raft group.
 pub(super) struct Group {
     id: ShardId,
     raft: Raft<Command>,
-    /// Prevents this replica from voting after a disk loss, until it has been repaired.
+    /// Prevents this replica from voting after a disk loss, until voting is safe again. The replica is then
+    /// *readmitted*.
     admission: Admission<Raft<Command>>,
     shard: Shard,
     applied_index: Index,
-    /// The time of the last command for each recently used key.
+    /// Maps the key of each recently used record to the time of its last use.
     last_used: BTreeMap<String, Duration>,
-    /// Pending commands that this node proposed, each with the term in which it was proposed.
+    /// The pending commands that this node proposed, by log index. Each value holds the term of the proposal, and the
+    /// channel for the command's output.
     proposals: BTreeMap<Index, (Term, oneshot::Sender<Output>)>,
     pending_reads: BTreeMap<ReadId, oneshot::Sender<()>>,
-    /// Reads that Raft has confirmed, each with the index that must be applied before the read is served.
+    /// Reads for which Raft has confirmed this node's leadership. Each read is paired with a log index, and is served
+    /// once `applied_index` reaches that index.
     confirmed_reads: Vec<(ReadId, Index)>,
-    /// True if the group has work for the next iteration of the event loop.
+    /// Whether anything has happened that the next iteration of the event loop must process.
     has_input: bool,
-    /// The time of the last request, or of the last message with new information.
+    /// The time of the last client request, or of the last Raft message with new information.
     last_active_at: Duration,
     is_asleep: bool,
-    /// On the leader, the followers that are known to be asleep.
+    /// The followers that are known to be asleep. Only the leader uses this set.
     sleeping_followers: BTreeSet<NodeId>,
-    /// Moves the group to other nodes. A group that can move never sleeps.
+    /// Moves the shard's replicas to other nodes when necessary. A group whose replicas can move never sleeps.
     movement: Movement,
 }
 
@@ -136,7 +140,8 @@ impl Group {
         Some(outcome)
     }
 
-    /// Starts a linearizable read. Returns `None` if this node is not the leader.
+    /// Starts a linearizable read. The returned channel is notified once it is safe to read the local shard. Returns
+    /// `None` if this node is not the leader.
     pub(super) fn read(&mut self, now: Duration, id: ReadId) -> Option<oneshot::Receiver<()>> {
         self.wake(now);
         if !self.raft.is_leader() {
@@ -148,10 +153,11 @@ impl Group {
         Some(receiver)
     }
 
-    /// Handles a packet from another member. Most packets wake a sleeping group. Heartbeats and replies to
-    /// `AppendEntries` or `PreVote` do so only if they are from another term, because those from the current term may
-    /// simply have been in flight when the group fell asleep.
+    /// Handles a packet from another replica. Most packets wake a sleeping group. Heartbeats, `AppendEntries` replies
+    /// and `PreVote` replies wake it only if their term differs from the current term. If the term is the same, such a
+    /// packet may simply have been in flight when the group fell asleep.
     pub(super) fn receive(&mut self, now: Duration, from: &NodeId, envelope: Envelope<Command>) {
+        // `note` is the admission protocol's data, which is piggybacked on the packet.
         let (packet, note) = envelope.into_packet_and_note();
         let has_new_information = match &packet.rpc {
             Rpc::AppendEntries { entries, .. } => !entries.is_empty(),
@@ -168,7 +174,7 @@ impl Group {
         self.has_input = true;
     }
 
-    /// Wakes the group, so that it checks its deadlines again.
+    /// Wakes the group, so that it checks Raft's timeouts again.
     pub(super) fn wake(&mut self, now: Duration) {
         self.last_active_at = now;
         self.has_input = true;
@@ -178,8 +184,9 @@ impl Group {
         }
     }
 
-    /// Returns Raft's output for this iteration of the event loop, or `None` if the group has had no input. If
-    /// `is_tick` is true and the group is awake, first checks Raft's deadlines. Passes diagnostic messages to `log`.
+    /// Returns Raft's output for this iteration of the event loop, or `None` if nothing has happened since the last
+    /// call. If `is_tick` is true and the group is awake, this method first checks Raft's timeouts. Diagnostic messages
+    /// go to `log`.
     ///
     /// # Errors
     ///
@@ -213,7 +220,8 @@ impl Group {
         Ok(Some(self.raft.output()))
     }
 
-    /// Removes the messages from `work`, and returns the packets to send once the log writes in `work` are durable.
+    /// Takes the messages out of `work`, and returns them as packets. The caller must make the log writes in `work`
+    /// durable before it sends these packets.
     pub(super) fn take_messages(
         &mut self,
         work: &mut Work<Command>,
@@ -221,13 +229,13 @@ impl Group {
         self.admission.output(std::mem::take(&mut work.messages))
     }
 
-    /// Returns whether the snapshot and the entries after it must be kept for a follower that still needs them.
+    /// Returns whether a follower still needs the current snapshot and the entries after it, so that both must be kept.
     pub(super) fn must_keep_snapshot(&self) -> bool {
         let has_snapshot = self.raft.persistent().snapshot.is_some();
         self.raft.is_sending_snapshot() || has_snapshot && self.raft.has_lagging_follower()
     }
 
-    /// Returns the snapshot `data` with the shard's archived records added.
+    /// Adds the shard's archived records to the serialized snapshot `data`, and returns the result.
     fn with_archived_records(&self, data: &str, archive: &Archive) -> io::Result<String> {
         let mut shard: Shard = serde_json::from_str(data)?;
         for (key, record) in archive.records_of(self.id)? {
@@ -238,12 +246,13 @@ impl Group {
         Ok(serde_json::to_string(&shard)?)
     }
 
-    /// Returns the sleep request that the leader attaches to its messages, if the group may sleep.
+    /// Returns the sleep request to attach to outgoing messages. Returns `None` if this node is not the leader, or if
+    /// the group must stay awake.
     pub(super) fn sleep_request_to_send(&self, now: Duration) -> Option<SleepRequest> {
         let is_idle = now >= self.last_active_at + SLEEP_AFTER && !self.movement.can_move();
-        // Stay awake while an order is open. Only a leader recovers open orders, so the followers must be able to
-        // detect a leader failure.
         let may_sleep = is_idle && self.raft.is_leader() && self.raft.is_quiet();
+        // Stay awake while an order is open. Only a leader can finish an interrupted two-phase commit, so the followers
+        // must be able to notice if the leader fails.
         (may_sleep && self.shard.open_orders().next().is_none())
             .then(|| self.current_sleep_request())
     }
@@ -295,9 +304,11 @@ impl Group {
             .filter(self.raft.take_messages_during_write(now))
     }
 
-    /// Evicts idle records, which must already be archived, and replaces the applied entries with a new snapshot. If
-    /// `must_keep_snapshot` is true and there is an earlier snapshot, keeps that snapshot instead and evicts nothing.
-    /// Returns the Raft log records for the rewritten log file.
+    /// Compacts the log, and returns the Raft records that the caller must write to the new log file.
+    ///
+    /// Normally, this method evicts the shard's idle records, and replaces the applied entries with a new snapshot. The
+    /// caller must already have archived those idle records. If `must_keep_snapshot` is true and a snapshot exists,
+    /// this method instead keeps that snapshot and evicts nothing.
     pub(super) fn compact(&mut self, must_keep_snapshot: bool) -> io::Result<Vec<Record<Command>>> {
         let snapshot = self.raft.persistent().snapshot.clone();
         if let Some(snapshot) = snapshot.filter(|_| must_keep_snapshot) {
@@ -318,7 +329,8 @@ impl Group {
             .retain(|_, used_at| now < *used_at + idle_timeout);
     }
 
-    /// Returns the records that can be evicted: those that were not used recently and belong to no open order.
+    /// Returns the records that can be evicted. A record qualifies if it was not used recently and does not belong to
+    /// an open order.
     pub(super) fn idle_records(&self) -> impl Iterator<Item = (&String, &shop::Record)> {
         let records = self.shard.closed_records();
         records.filter(|(key, _)| !self.last_used.contains_key(*key))
@@ -339,8 +351,8 @@ impl Group {
         }
     }
 
-    /// Returns an order from memory or from the archive. Returns `None` unless this shard is the order's home shard,
-    /// which stores its decision and payments.
+    /// Looks up an order by its ID, in memory or in the archive. Each order has a *home shard*, which stores the
+    /// order's commit decision and its payments. On any other shard, this method returns `None`.
     ///
     /// # Errors
     ///
@@ -399,7 +411,7 @@ impl Group {
             if let (Some(output), Some((term, client))) = (output, proposal)
                 && term == entry.term
             {
-                // The client may have timed out.
+                // Ignore a closed channel, because the client may have timed out.
                 let _ = client.send(output);
             }
         }

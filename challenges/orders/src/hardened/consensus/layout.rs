@@ -1,4 +1,4 @@
-//! The settings that a node's data depends on, which must not change across restarts.
+//! The settings that determine where data is stored. These settings must not change when a node restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +10,13 @@ use crate::hardened::placement::Placement;
 use crate::hardened::sharding::Sharding;
 use crate::hardened::shop::{Command, Shard, ShardId};
 
-/// The settings that determine the shard of each key and the initial voters of each shard. With other settings, a
+/// The settings that determine the shard of each key and the initial voters of each shard. If these settings changed, a
 /// node would look for products in the wrong shard, or start an empty duplicate of an existing Raft group.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Layout {
+    /// The number of shards.
     shards: u32,
-    /// The nodes that hold shards from the start. The others are spares, which join later.
+    /// The nodes that hold shards from the start. All other nodes are spares, which join the Raft groups later.
     first_nodes: BTreeSet<NodeId>,
 }
 
@@ -27,7 +28,8 @@ impl Layout {
         }
     }
 
-    /// Describes how this layout differs from the one stored in a log. Returns `None` if they match.
+    /// Compares this layout with `stored`, the layout found in a node's log. Returns a description of the difference,
+    /// or `None` if the layouts match.
     pub(super) fn describe_mismatch(&self, stored: &Self) -> Option<String> {
         if stored.shards != self.shards {
             let (stored, current) = (stored.shards, self.shards);
@@ -41,8 +43,10 @@ impl Layout {
         })
     }
 
-    /// Returns an error message if the contents of `groups` show that they were written with a different shard count.
-    /// Logs from release 0.1.0 need this check because they do not store a layout.
+    /// Returns an error message if the stored data was evidently written with a different shard count. `groups` holds
+    /// the persistent Raft state of each shard.
+    ///
+    /// Logs from release 0.1.0 need this check because they do not record a layout.
     pub(super) fn find_shard_conflict(
         &self,
         groups: &BTreeMap<ShardId, Persistent<Command>>,
@@ -66,9 +70,9 @@ impl Layout {
     }
 }
 
-/// Returns the products in a Raft group's snapshot, and those in the restock commands that follow the snapshot.
+/// Returns the names of the products that appear in a Raft group's snapshot or in later `Restock` commands.
 fn product_names(group: &Persistent<Command>) -> Vec<String> {
-    // Ignore a snapshot that cannot be parsed here. The node stops later, when the group applies that snapshot.
+    // If the snapshot cannot be parsed, ignore it for now. The node will stop when the group applies that snapshot.
     let snapshot = group.snapshot.as_ref();
     let shard: Option<Shard> =
         snapshot.and_then(|snapshot| serde_json::from_str(&snapshot.data).ok());

@@ -1,7 +1,7 @@
 //! The Raft groups of one node. Each group replicates one shard.
 //!
-//! The groups share a log file, its syncs, and the messages to other nodes. Each iteration of the event loop makes
-//! one write to the log and sends at most one message per destination.
+//! The groups share one log file, and their messages are batched. Each iteration of the event loop makes one synced
+//! write to the log for all groups, and sends at most one message to each other node.
 
 mod group;
 mod layout;
@@ -37,25 +37,26 @@ use crate::hardened::replicas::{Replicas, no_replica_error};
 use crate::hardened::shop::{Command, Order, OrderForm, Output, Shard, ShardId};
 
 /// The interval at which all groups check their deadlines. It is half of Raft's heartbeat interval. The groups tick
-/// together, so that their heartbeats to a node share one message. A longer interval delays heartbeats, and a shorter
-/// one spreads them over more messages.
+/// together, so that all heartbeats for the same node travel in one message. A longer interval would delay heartbeats,
+/// and a shorter interval would spread them over more messages.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A message from one node to another, for all groups that they have in common. On the wire:
-/// `{"type": "raft", "packets": [[shard, packet], …]}`.
+/// A message from one node to another. It bundles the *packets* (Raft messages) of all groups that include both nodes.
+/// On the wire: `{"type": "raft", "packets": [[shard, packet], …]}`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Message {
     packets: Vec<(ShardId, Envelope<Command>)>,
-    /// Requests to put idle groups to sleep, which pauses their heartbeats and timers. The sender leads these groups.
+    /// One *sleep request* for each idle group that the sender leads. A sleeping group pauses its heartbeats and
+    /// timers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleep: Vec<SleepRequest>,
-    /// Acknowledgements of the receiver's sleep requests.
+    /// The sleep requests that the sender has accepted. The sender echoes them to the leader as acknowledgments.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sleeping: Vec<SleepRequest>,
 }
 
-/// The packets of one group.
+/// The outgoing packets of one group.
 type Packets = Vec<Outbound<Packet<Command>>>;
 
 /// Messages by destination.
@@ -73,34 +74,36 @@ pub(crate) struct Groups {
     placement: Placement,
     /// The initial replicas of each shard.
     initial_replicas: BTreeMap<ShardId, Ranking>,
-    /// The spares (nodes that start without shards) that have joined the cluster, or `None` until this node has
-    /// received the list.
+    /// The list of spares that have joined the cluster. A *spare* is a node that starts without shards. The field is
+    /// `None` until this node has learned which spares have joined.
     joined: RefCell<Option<Vec<NodeId>>>,
-    /// How long a replica may be unresponsive before it is replaced, or `None` to never replace replicas.
+    /// How long a replica may be unresponsive before it is replaced. With `None`, unresponsive replicas are kept.
     replace_after: Option<Duration>,
-    /// The log file. The event loop takes it when the loop starts.
+    /// The log file. The event loop moves it out of this cell on startup.
     wal: Cell<Option<Wal>>,
-    /// The on-disk store for the records of orders and restocks that were evicted from memory.
+    /// The on-disk store for records that were evicted from memory. A *record* holds the state of one order or restock.
     archive: RefCell<Archive>,
+    /// The slot in which a background merge of archive files stores its result.
     merge_result: MergeResult,
-    /// Time without commands after which a record is idle, and may be evicted to the archive.
+    /// A record that no command has used for this long is *idle*, and may be evicted to the archive.
     idle_timeout: Duration,
-    /// The time at which idle records are next counted.
+    /// The time of the next check for idle records, measured from `start`.
     next_idle_check_at: Cell<Duration>,
     last_read_id: Cell<ReadId>,
-    /// Sleep requests that this node has accepted but not yet acknowledged.
+    /// The sleep requests that this node has accepted but not yet acknowledged, by sender.
     pending_sleep_acks: RefCell<BTreeMap<NodeId, Vec<SleepRequest>>>,
     input_arrived: Notify,
     start: Instant,
 }
 
 impl Groups {
-    /// Creates the groups in which this node is an initial replica, and any that it joined later. Recovers their state
-    /// from disk.
+    /// Creates this node's groups, and recovers their state from disk. The node belongs to a group if it is one of the
+    /// group's initial replicas, or if its disk shows that it joined the group later.
     ///
     /// # Errors
     ///
-    /// Returns an error if the disk is unreadable or corrupt, or was written with a different placement.
+    /// Returns an error if the disk is unreadable or corrupt, or if its data was written under a different `placement`
+    /// of shards on nodes.
     pub(crate) fn new(
         cx: &Context,
         disk: impl Disk,
@@ -143,7 +146,7 @@ impl Groups {
         Ok(groups)
     }
 
-    /// Creates the replica of a shard on this node. Ignores a shard ID that does not exist in the cluster.
+    /// Creates this node's replica of a shard. Does nothing if the cluster has no such shard.
     fn add_replica(
         &self,
         cx: &Context,
@@ -162,6 +165,8 @@ impl Groups {
         let raft = Raft::new(id, initial_replicas, config, seed, persistent);
         let admission = raft.admission(admission_state, seed);
         let joined = self.joined.borrow();
+        // The ranking lists the nodes that may hold the shard, in order of preference. A leader uses `movement` to move
+        // its group to other nodes.
         let ranking = joined.as_ref().and_then(|joined| {
             let mut rankings = self.placement.rankings(joined);
             rankings.remove(&shard)
@@ -171,8 +176,9 @@ impl Groups {
         self.groups.borrow_mut().insert(shard, group);
     }
 
-    /// Creates a replica for each shard that this node does not hold yet and whose leader has sent a packet in
-    /// `message`. Such a packet means that the leader is adding this node as a learner (a non-voting member).
+    /// Creates any replicas that this node needs in order to handle `message`. A leader may send a packet for a shard
+    /// that this node does not hold yet. Such a packet means that the leader is adding this node as a learner (a
+    /// non-voting member).
     fn add_missing_replicas(&self, cx: &Context, message: &Message) {
         for (shard, packet) in &message.packets {
             let is_known = self.groups.borrow().contains_key(shard);
@@ -186,8 +192,8 @@ impl Groups {
         }
     }
 
-    /// Updates the list of joined nodes, which is sorted by join time. The list only grows, so a list that is not
-    /// longer than the current one is ignored.
+    /// Updates the list of spares that have joined, which is sorted by join time. The list only grows, so `joined`
+    /// replaces the current list only if `joined` is longer.
     pub(crate) fn update_joined(&self, joined: Vec<NodeId>) {
         let is_shorter = |current_list: &Vec<NodeId>| current_list.len() < joined.len();
         if !self.joined.borrow().as_ref().is_none_or(is_shorter) {
@@ -237,8 +243,8 @@ impl Groups {
         loop {
             let is_tick = next_tick_at <= Instant::now();
             if is_tick {
-                // The node may have been paused. Handle the messages that arrived meanwhile before acting on
-                // deadlines.
+                // The process may have been paused, for example by a fault. Yield, so that the messages that arrived
+                // during the pause are handled before the groups check their deadlines.
                 yield_now().await;
                 next_tick_at = Instant::now() + TICK_INTERVAL;
             }
@@ -260,8 +266,8 @@ impl Groups {
         }
     }
 
-    /// Returns the state for display in the run visualizations: this node's role in each shard, and that shard's
-    /// stock.
+    /// Returns the state that Eddy's visualizations show. For each shard, it includes this node's Raft role and the
+    /// stock of the shard's products.
     fn display_state(&self) -> Value {
         let groups = self.groups.borrow();
         let shards = groups.iter().map(|(shard, group)| {
@@ -278,8 +284,8 @@ impl Groups {
         json!({ "shards": shards.collect::<BTreeMap<_, _>>() })
     }
 
-    /// Waits for a write while still sending heartbeats and heartbeat replies, so that a slow disk does not depose
-    /// leaders.
+    /// Waits for a disk write to finish. Meanwhile, keeps sending heartbeats and heartbeat replies, so that a slow disk
+    /// does not cause elections.
     async fn await_write(
         &self,
         cx: &Context,
@@ -301,8 +307,10 @@ impl Groups {
         }
     }
 
-    /// Removes the messages from each group's Raft output. Also adds each group's admission state to the next log
-    /// write. That state records whether the replica may vote, which it may not after a disk loss.
+    /// Takes the outgoing packets out of each group's Raft output, and returns them.
+    ///
+    /// Also adds each group's *admission state* to the next log write. That state says whether the replica may vote. A
+    /// replica that has lost its disk must not vote.
     fn take_messages(
         &self,
         work: &mut [(ShardId, Work<Command>)],
@@ -318,8 +326,8 @@ impl Groups {
         messages
     }
 
-    /// Sends the packets of all groups. Sleep requests are piggybacked on the packets to followers, so the requests
-    /// are retried with every heartbeat.
+    /// Sends the packets of all groups. A leader attaches its sleep request, if it has one, to every packet for a
+    /// follower. A lost sleep request is therefore retried with the next heartbeat.
     fn send_packets(&self, cx: &Context, packets: Vec<(ShardId, Packets)>) {
         let now = self.start.elapsed();
         let groups = self.groups.borrow();
@@ -342,6 +350,8 @@ impl Groups {
         send_messages(cx, &messages);
     }
 
+    /// Takes each group's pending *work*, which is its Raft output: the entries to persist, the packets to send and the
+    /// entries to apply.
     fn take_work(&self, cx: &Context, is_tick: bool) -> io::Result<Vec<(ShardId, Work<Command>)>> {
         let (now, archive) = (self.start.elapsed(), self.archive.borrow());
         let mut work = Vec::new();

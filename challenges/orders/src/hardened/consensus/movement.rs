@@ -1,18 +1,22 @@
 //! Moves shards onto newly joined nodes, and off nodes that have been unresponsive for too long.
 //!
-//! The leader of each group moves that group one step at a time, using only its own Raft state. Each shard ranks the
-//! nodes in order of preference, and the first three responsive nodes should hold the shard. If one of those three is
-//! not a voter yet:
+//! Each shard is replicated by its own Raft *group*, so moving a shard means changing the group's voters. The group's
+//! leader makes these changes one at a time, using only its own Raft state.
 //!
-//! 1. That node catches up as a learner (a non-voting member), while the group continues with its current voters.
-//! 2. The leader removes an unresponsive voter, if there is one.
-//! 3. The leader promotes the learner to a voter.
-//! 4. If there are now more than three voters, the leader removes one that should not hold the shard.
+//! Each shard has a *ranking*, a list of the nodes in order of preference. The first three responsive nodes in the
+//! ranking should be the voters. If one of those three is not a voter yet, the leader takes these steps:
 //!
-//! An unresponsive voter is removed before the learner is promoted, so that no quorum depends on that voter. If all
-//! voters respond, the learner is promoted first, so that the shard always has three replicas. A new leader continues
-//! from the current configuration. If the unresponsive node recovers before step 2, nothing changes. If the node
-//! recovers after its removal, the leader adds it back once `RETRY_AFTER` has passed.
+//! 1. It lets that node catch up as a learner (a non-voting member). Meanwhile, the group keeps its current voters.
+//! 2. It removes an unresponsive voter, if there is one.
+//! 3. It promotes the learner to a voter.
+//! 4. If there are now more than three voters, it removes a voter that is not among the preferred three.
+//!
+//! Step 2 comes before step 3 so that no quorum depends on an unresponsive voter. A responsive voter is removed only in
+//! step 4, so that the shard keeps at least three replicas throughout the move.
+//!
+//! If the leader changes during a move, the new leader continues from the current configuration. If an unresponsive
+//! voter recovers before step 2, it remains a voter. If it recovers later, the leader adds it back once `RETRY_AFTER`
+//! has passed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,26 +27,26 @@ use raft::Raft;
 use crate::hardened::placement::{REPLICAS, Ranking};
 use crate::hardened::shop::Command;
 
-/// How long a learner may be unresponsive before the leader tries another node. This is longer than an election,
-/// and much longer than a round trip.
+/// How long a learner may be unresponsive before the leader tries another node. The timeout is longer than an election
+/// takes, and much longer than a round trip.
 const LEARNER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Time after which the leader retries an unresponsive node. Increasing it delays the return of shards to a recovered
-/// node, and decreasing it sends more messages to dead nodes.
+/// How long the leader waits before it gives an unresponsive node another chance. A higher value delays the return of
+/// shards to a recovered node. A lower value sends more messages to dead nodes.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
 /// The state that a leader uses to move its group to other nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Movement {
-    /// How long a voter may be unresponsive before it is replaced, or `None` to never replace voters. A new leader
-    /// gives every voter an additional grace period of up to 2.4 s.
+    /// How long a voter may be unresponsive before it is replaced, or `None` to never replace voters. After an
+    /// election, Raft adds a grace period of up to 2.4 s for each voter's first reply.
     replace_after: Option<Duration>,
-    /// True if the cluster has spares, which are nodes that start without shards and join later.
+    /// Whether the cluster has spares, which are nodes that start without shards and join later.
     has_spares: bool,
-    /// The nodes that may hold the shard, in order of preference. This is `None` until the list of joined nodes
-    /// arrives, and the group does not move until then.
+    /// The nodes that may hold the shard, in order of preference. This is `None` until this node learns which nodes
+    /// have joined the cluster. The group does not move until then.
     ranking: Option<Ranking>,
-    /// Nodes that did not respond to this leader, each with the time at which to retry it.
+    /// The nodes that did not respond to this leader, each with the time at which it gets another chance.
     retry_times: BTreeMap<NodeId, Duration>,
 }
 
@@ -64,13 +68,15 @@ impl Movement {
         self.ranking = Some(ranking);
     }
 
-    /// Returns whether the group can move. Such a group never sleeps (pauses its heartbeats and timers while idle). A
-    /// sleeping leader would not notice a dead voter, and a sleeping follower could miss its own removal.
+    /// Returns whether the group can ever move. A group that can move must not *sleep*, that is, pause its heartbeats
+    /// and timers while it is idle. A sleeping leader would not notice a dead voter, and a sleeping follower could miss
+    /// its own removal.
     pub(super) fn can_move(&self) -> bool {
         self.has_spares || self.replace_after.is_some()
     }
 
-    /// Takes the next step of a move, if this server is the leader. Returns a log message if the voters changed.
+    /// Takes the next step of a move, if this node is the leader. If the voters changed, returns a description of the
+    /// change for logging.
     ///
     /// Raft may reject a step, for example while the previous change is uncommitted. The step is then retried on the
     /// next tick.
@@ -87,7 +93,7 @@ impl Movement {
             return remove_surplus_voter(raft, &target, size);
         };
         if raft.learner() != Some(new_node) {
-            // This cannot fail, because the node is neither a voter nor this server.
+            // This cannot fail, because `new_node` is neither a voter nor the leader itself.
             let _ = raft.add_learner(new_node);
             return None;
         }
@@ -123,13 +129,14 @@ impl Movement {
         responsive.take(target_size(ranking)).cloned().collect()
     }
 
-    /// Returns whether the node is a voter that has not replied for at least `replace_after`.
+    /// Returns whether `node` is a voter that has not replied for at least `replace_after`.
     fn is_silent(&self, raft: &Raft<Command>, voter: &NodeId) -> bool {
         let silence = raft.time_since_last_reply(voter).unwrap_or_default();
         raft.is_voter(voter) && self.replace_after.is_some_and(|limit| silence >= limit)
     }
 
-    /// Returns the voter that has been silent the longest, if its silence has reached `replace_after`.
+    /// Returns the voter that has been unresponsive the longest, and the time since its last reply. Returns `None` if
+    /// all voters are responsive.
     fn longest_silent_voter(&self, raft: &Raft<Command>) -> Option<(NodeId, Duration)> {
         let silent_voters = raft
             .voters()
@@ -146,8 +153,9 @@ fn target_size(ranking: &Ranking) -> usize {
     REPLICAS.min(ranking.len())
 }
 
-/// If there are too many voters, removes one that is not in `target`. Prefers the voter that has been silent the
-/// longest. The leader is the last choice, because removing it causes an election.
+/// If there are more than `size` voters, removes a voter that is not in `target`, and returns a description of the
+/// change. Chooses the voter whose last reply is oldest. The leader is the last choice, because removing it causes an
+/// election.
 fn remove_surplus_voter(raft: &mut Raft<Command>, target: &Ranking, size: usize) -> Option<String> {
     if raft.voters().len() <= size {
         return None;

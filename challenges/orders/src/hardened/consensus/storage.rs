@@ -1,10 +1,13 @@
-//! The durable state of a node: one log file and one archive, both shared by all its Raft groups. The archive consists
-//! of immutable files called *segments*.
+//! The durable state of a node: one log file and one archive. The node runs one Raft group per shard, and all groups
+//! share the log and the archive. The archive consists of immutable files called *segments*.
 //!
-//! When the log grows too large, it is replaced with snapshots of all groups. Before that, idle records (orders and
-//! restocks that have not been used recently) move to the archive, so that they take no space in memory or in the
-//! snapshots. Replicas may archive different records. This is harmless, because a record is restored before any
-//! command uses it, and a snapshot sent to another node includes the archived records.
+//! Each order and each restock has a *record*, which is *idle* if it has not been used recently. When the log grows too
+//! large, the node *compacts* it. A compaction first moves the idle records to the archive, so that they take no space
+//! in memory or in snapshots. It then replaces the log with snapshots of all groups.
+//!
+//! The replicas of a shard may archive different records. This is harmless for two reasons. A node loads an archived
+//! record back into memory before a command uses it. Also, a snapshot that is sent to another node includes the
+//! archived records.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,18 +24,19 @@ use super::layout::Layout;
 use crate::hardened::archive::{Archive, FileNumber, Files, SegmentPlan};
 use crate::hardened::shop::{Command, ShardId};
 
-/// Number of idle records that may stay in memory before a compaction is forced. A lower limit rewrites the log more
-/// often, and a higher one noticeably increases the memory use of a lightly loaded node.
+/// The number of idle records that may stay in memory before a compaction is forced. A lower limit rewrites the log
+/// more often, and a higher limit noticeably increases the memory use of a lightly loaded node.
 const MAX_IDLE_RECORDS: usize = 1000;
 
 /// The interval at which idle records are counted. A longer interval leaves more idle records in memory.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
-/// An entry of the log file. It is unrelated to the records of orders and restocks.
+/// An entry of the log file. In this name and in Raft's `Record`, "record" means a log entry, not the record of an
+/// order or a restock.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum NodeRecord {
-    /// The archive segments that hold the orders and restocks omitted from the snapshots.
+    /// The list of archive segments. They hold the orders and restocks that the snapshots omit.
     Archive(Vec<FileNumber>),
     /// A change to the persistent state of a group.
     Group(ShardId, Record<Command>),
@@ -45,12 +49,13 @@ pub(super) struct Recovered {
     pub(super) groups: BTreeMap<ShardId, Persistent<Command>>,
 }
 
-/// Reads the log and opens the archive segments that it lists. Logs a message if the last write was torn.
+/// Reads the log file and opens the archive segments that it lists. Prints a warning if the last write was torn.
+/// `log_bytes_min` is the size below which the log is not compacted.
 ///
 /// # Errors
 ///
-/// Returns an error if the disk is unreadable, is corrupt, or was written with a different `layout` (shard count and
-/// initial nodes). In the last two cases, no file is modified.
+/// Returns an error if the disk is unreadable or corrupt, or if it was written with a different `layout` (shard count
+/// and initial nodes). After finding corruption or a different layout, this function leaves all files unchanged.
 pub(super) fn recover(
     cx: &Context,
     disk: impl Disk,
@@ -80,8 +85,8 @@ pub(super) fn recover(
             "{log_name} {mismatch}: refusing to start. Use the original settings, or an empty data directory"
         )));
     }
-    // A node writes to its log before it creates an archive file, so a crash cannot leave archive files next to an
-    // empty log.
+    // A node writes to its log before it creates an archive file. If archive files exist but the log is empty, the log
+    // must therefore have been lost. A crash alone cannot cause this state.
     if log.is_empty() && !files.numbers().map_err(to_error)?.is_empty() {
         return Err(Error::crash(format!(
             "{log_name} is empty, although archive files exist: refusing to start, since orders may be missing. {NODE_REPLACEMENT_HINT}"
@@ -100,7 +105,8 @@ pub(super) fn recover(
     })
 }
 
-/// The file number and outcome of a background merge of archive segments. It is `None` until a merge has finished.
+/// The shared slot in which a background merge of archive segments stores its result: the new segment's file number,
+/// and the outcome of writing that file. The slot holds `None` until a merge has finished.
 pub(super) type MergeResult = Rc<Cell<Option<(FileNumber, io::Result<()>)>>>;
 
 /// Removes the pending log writes from each group's Raft output, and returns them.
@@ -114,8 +120,9 @@ pub(super) fn take_records(work: &mut [(ShardId, Work<Command>)]) -> Vec<NodeRec
 }
 
 impl Groups {
-    /// Returns whether enough records are idle to justify evicting them. There must be at least as many idle records as
-    /// records in use, because evicting requires new snapshots, which write out all the records in use.
+    /// Returns whether enough records are idle to justify a compaction. A compaction has to write out every record that
+    /// is still in use, so it pays off only if at least half of the records are idle. Counts the records at most once
+    /// per `IDLE_CHECK_INTERVAL`, and returns false in between.
     pub(super) fn has_many_idle_records(&self) -> bool {
         let now = self.start.elapsed();
         if now < self.next_idle_check_at.get() {
@@ -133,8 +140,9 @@ impl Groups {
 
     /// Moves idle records to the archive, and replaces the log with snapshots of all groups.
     ///
-    /// No shard changes during the compaction, because commands are applied only by the task that calls this method.
-    /// A group that is sending its snapshot to another node keeps that snapshot and all later entries.
+    /// The shards cannot change during the compaction, because the task that calls this method is the only task that
+    /// applies commands. If a group is sending its snapshot to another node, the group keeps that snapshot and all
+    /// later entries.
     pub(super) async fn compact(&self, cx: &Context, wal: &mut Wal) -> io::Result<()> {
         if let Some((number, outcome)) = self.merge_result.take() {
             outcome?;
@@ -178,7 +186,8 @@ impl Groups {
         }
     }
 
-    /// Plans an archive segment with the idle records of all shards except `shards_to_skip`.
+    /// Returns a plan for a new archive segment that holds the idle records, or `None` if there are none. Ignores the
+    /// shards in `shards_to_skip`.
     fn plan_segment(&self, shards_to_skip: &BTreeSet<ShardId>) -> io::Result<Option<SegmentPlan>> {
         let now = self.start.elapsed();
         let mut groups = self.groups.borrow_mut();

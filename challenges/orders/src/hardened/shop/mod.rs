@@ -1,14 +1,16 @@
 //! The state machine of one shard: products, orders and payments.
 //!
-//! The state machine is deterministic and does no I/O. Every command carries an ID, under which its outcome is
-//! stored. Applying a command again therefore changes nothing and returns the same outcome, so a node may retry any
-//! command whose outcome it does not know.
+//! The state machine is deterministic and does no I/O. Every command carries an ID, and the shard stores the command's
+//! outcome under that ID. Applying a command again therefore changes nothing and returns the same outcome. A node may
+//! safely retry a command if it does not know the outcome.
 //!
-//! Outcomes are kept forever, but not all in memory. The caller may evict the record of an outcome, and must restore
-//! the record before applying a command that uses it.
+//! Outcomes are kept forever, but they need not all stay in memory. Each outcome is stored in a `Record`, which the
+//! caller may evict. Before the caller applies a command, it must restore any evicted record that the command needs.
 //!
-//! An order can span several shards, so it goes through a two-phase commit: the shards reserve its items, then *settle*
-//! (sell or release them), and finally the decision is recorded.
+//! An order can span several shards, so it goes through a two-phase commit. First, each shard votes by trying to
+//! reserve its items. The order is accepted only if all shards succeed. Second, each shard *settles* the order: it
+//! sells the reserved items or releases them. Finally, the order's *home shard* records the *decision* (accepted or
+//! rejected).
 
 mod record;
 mod shard;
@@ -25,23 +27,24 @@ pub use shard::{Product, Shard};
 /// Identifies a shard. Shards are numbered from 0.
 pub type ShardId = u32;
 
-/// A quantity per product. No product occurs twice.
+/// A list of `(product, quantity)` pairs. No product occurs twice.
 pub type Quantities = Box<[(String, u64)]>;
 
-/// An order, with its products and quantities grouped by shard. This is all that a node needs to complete the order.
+/// An order, with its products and quantities grouped by shard. This struct contains everything that a node needs to
+/// complete the order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderForm {
     /// The ID of the order.
     pub order: String,
-    /// The home shard, which is derived from the order ID. It stores the decision and the payments.
+    /// The order's home shard, which is derived from the order ID. That shard stores the decision and the payments.
     pub home: ShardId,
-    /// The ordered quantities, grouped by shard. No shard occurs twice. This is a slice because a map would take four
-    /// times as much memory.
+    /// The ordered quantities, grouped by shard. No shard occurs twice. A map would take four times as much memory as
+    /// this slice.
     pub parts: Box<[(ShardId, Quantities)]>,
 }
 
 impl OrderForm {
-    /// Returns whether the products are in several shards, in which case the items must be reserved before the sale.
+    /// Returns whether the products are in several shards. If so, the items must be reserved before they are sold.
     pub fn spans_shards(&self) -> bool {
         self.parts.len() > 1
     }
@@ -51,7 +54,7 @@ impl OrderForm {
         self.parts.iter().map(|(shard, _)| *shard)
     }
 
-    /// Returns the ordered quantities of the products in `shard`, if there are any.
+    /// Returns the part of the order that belongs to `shard`, or `None` if the shard holds none of the products.
     pub fn part(&self, shard: ShardId) -> Option<&Quantities> {
         let part = self.parts.iter().find(|(shard_id, _)| *shard_id == shard);
         part.map(|(_, quantities)| quantities)
@@ -62,31 +65,31 @@ impl OrderForm {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Adds items of a product, at most once per restock ID. A restock is refused if the product's stock and sales
-    /// together would exceed `u64::MAX`.
+    /// Increases a product's stock, at most once per restock ID. The restock is refused if the number of items in stock
+    /// plus the number sold would exceed `u64::MAX`.
     Restock {
         /// The ID of the restock.
         restock: String,
         /// The product to restock.
         product: String,
-        /// Number of items.
+        /// The number of items to add.
         quantity: u64,
     },
-    /// Registers an order at its home shard, and reserves the order's products in that shard. An order with no
-    /// products in other shards is decided immediately.
+    /// Registers an order at its home shard, and reserves the items that the home shard holds. If no other shard is
+    /// involved, the order is decided immediately.
     Begin(Rc<OrderForm>),
-    /// Reserves all of an order's products in this shard, or none. If the order has no products in other shards,
-    /// they are sold immediately.
+    /// Reserves this shard's part of an order, either completely or not at all. If no other shard is involved, the
+    /// items are sold immediately.
     Reserve(Rc<OrderForm>),
-    /// Turns a reservation into a sale, or releases the items.
+    /// Sells the reserved items if the order is accepted, and otherwise releases them.
     Settle {
         /// The ID of the order.
         order: String,
         /// True if the order is accepted.
         accepted: bool,
     },
-    /// Records the decision at the order's home shard, after all shards have settled the order. The first decision
-    /// is final.
+    /// Records the decision at the order's home shard, after all shards have settled the order. Once recorded, a
+    /// decision never changes.
     Decide {
         /// The ID of the order.
         order: String,
@@ -99,7 +102,7 @@ pub enum Command {
         /// The ID of the node.
         node: String,
     },
-    /// Pays for an order, at its home shard.
+    /// Pays for an order. This command goes to the order's home shard.
     Pay {
         /// The ID of the order.
         order: String,
@@ -138,7 +141,8 @@ pub enum Output {
     Decided(bool),
     /// The state of the payment.
     Payment(PaymentStatus),
-    /// The payment is stored, but its status is unknown until the order is decided.
+    /// The payment is stored and the home shard knows the order, but the order is not decided yet. The payment's status
+    /// depends on that decision.
     Undecided,
 }
 
@@ -148,8 +152,8 @@ pub enum Output {
 pub enum PaymentStatus {
     /// The payment was applied to the order.
     Paid,
-    /// The payment is on hold, because the order has not arrived yet.
+    /// The payment is on hold, because it reached the home shard before the order did.
     Held,
-    /// The order was rejected, or it was already paid by another payment.
+    /// The payment was refunded, because the order was rejected or another payment had already paid for it.
     Refunded,
 }

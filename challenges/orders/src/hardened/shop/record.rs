@@ -1,14 +1,16 @@
-//! The records that a shard stores for orders and restocks, and their keys.
+//! The records that a shard stores, and their keys. There is one record per order, and one per *restock* (a request
+//! that adds stock).
 //!
-//! An order's *part* in a shard consists of the ordered products that the shard holds. The order's *home shard*, which
-//! its ID maps to, stores the decision and the payments.
+//! Products are partitioned across shards, so an order can involve several shards. A shard's *part* of an order
+//! consists of the order's products that belong to that shard. Each order also has a *home shard*, which is derived
+//! from the order ID. The home shard stores the order's payments, and the *decision* to accept or reject the order.
 
 use serde::{Deserialize, Serialize};
 
 use super::Command;
 
-/// The state that a shard stores for an order or a restock. The record of a restock is empty, and only marks its ID
-/// as used.
+/// The state that a shard stores for an order or a restock. A restock's record is empty. It only shows that the restock
+/// ID has been used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     /// The state of this shard's part of an order, or `None` if no command has affected that part.
@@ -29,10 +31,11 @@ impl Record {
 /// The state of an order at its home shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// Whether the order was accepted. `None` until every shard has sold or released its part.
+    /// Whether the order was accepted. This is `None` until every shard involved has either sold its items or released
+    /// its reservation.
     pub accepted: Option<bool>,
-    /// Payments in order of arrival. If the order is accepted, the first payment is applied and the others are
-    /// refunded.
+    /// The IDs of the payments, oldest first. If the order is accepted, the first payment pays for it, and all later
+    /// payments are refunded.
     pub payments: Vec<String>,
 }
 
@@ -40,16 +43,19 @@ pub struct Order {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum PartState {
+    /// The shard has reserved the items, and waits for the decision.
     Reserved,
-    /// The shard had too few items.
+    /// The shard had too few items in stock.
     Refused,
+    /// The order was accepted, and the shard has sold the items.
     Sold,
-    /// The order was rejected, so the shard holds no items for it.
+    /// The order was rejected, so the shard reserves no items for it.
     Released,
 }
 
 impl Command {
-    /// Returns the key of the only record that the command accesses. A `Join` command has a key but no record.
+    /// Returns the key of the record that the command accesses. No command accesses more than one record. `Join`
+    /// accesses none, so nothing is stored under its key.
     pub fn key(&self) -> String {
         match self {
             Self::Restock { restock, .. } => restock_key(restock),
@@ -62,7 +68,7 @@ impl Command {
     }
 }
 
-/// Prefix of order keys. Restocks use another prefix, because a restock and an order may have the same ID.
+/// The prefix of order keys. Restocks use another prefix, because a restock and an order may have the same ID.
 const ORDER_PREFIX: &str = "order/";
 
 /// Returns the key of an order.
@@ -74,7 +80,7 @@ pub(super) fn restock_key(restock: &str) -> String {
     ["restock/", restock].concat()
 }
 
-/// Returns the ID of the order that has this key.
+/// Extracts the order ID from a key. Returns `None` if the key is not an order's key.
 pub(super) fn order_id_from_key(key: &str) -> Option<&str> {
     key.strip_prefix(ORDER_PREFIX)
 }

@@ -1,8 +1,12 @@
-//! The state of a shard, and the effect of each command.
+//! The state machine of one shard of an online shop. Each product belongs to one shard.
 //!
-//! An order's *part* in a shard consists of the ordered products that the shard holds. A shard first reserves its part,
-//! and later *settles* the part by selling or releasing the items. The order's *home shard*, which its ID maps to,
-//! stores the decision and the payments.
+//! An order can include products from several shards. The products from one shard are that shard's *part* of the order.
+//! The node that handles the order (the *coordinator*) runs a two-phase commit. First, each shard tries to reserve its
+//! part, and *votes* yes if it succeeds. The order is accepted if all shards vote yes. Then each shard *settles* its
+//! part: it sells the items if the order is accepted, and releases them otherwise.
+//!
+//! Each order also has a *home shard*, which is derived from the order's ID. The home shard stores the order's payments
+//! and its *decision* (accepted or rejected).
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -15,13 +19,13 @@ use super::{Command, Order, OrderForm, Output, PaymentStatus, Record, ShardId};
 /// The stock and sales of a product.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Product {
-    /// Items restocked minus items sold.
+    /// The number of items in stock: all items restocked, minus all items sold.
     pub stock: u64,
-    /// Items in stock that are reserved for undecided orders.
+    /// The number of items in stock that are reserved for undecided orders.
     pub reserved: u64,
-    /// Number of accepted orders.
+    /// The number of accepted orders that include this product.
     pub orders: u64,
-    /// Number of items sold.
+    /// The number of items sold.
     pub sold: u64,
 }
 
@@ -30,10 +34,11 @@ pub struct Product {
 pub struct Shard {
     id: ShardId,
     products: BTreeMap<String, Product>,
-    /// The records of orders and restocks, by key. The caller may [`evict`](Self::evict) records that are not in use.
+    /// What the shard remembers about each order and restock, so that it can recognize retries. The caller may
+    /// [`evict`](Self::evict) records that are not in use.
     records: BTreeMap<String, Record>,
-    /// The open orders. An order is open at its home shard until it is decided, and at another shard
-    /// until that shard has settled its part.
+    /// The contents of the *open* orders, by order ID. At its home shard, an order is open until it is decided. At any
+    /// other shard, it is open until that shard has settled its part.
     #[serde(rename = "open")]
     open_orders: BTreeMap<String, Rc<OrderForm>>,
     /// The nodes that have joined the cluster, in join order. Only one shard, the configuration shard, keeps this list.
@@ -79,7 +84,7 @@ impl Shard {
         }
     }
 
-    /// Returns a product. All counts are zero if it was never restocked.
+    /// Returns a product's counts. They are all zero if the product was never restocked.
     pub fn product(&self, product: &str) -> Product {
         self.products.get(product).copied().unwrap_or_default()
     }
@@ -101,7 +106,7 @@ impl Shard {
         &self.joined
     }
 
-    /// Returns an order whose home is this shard, if it is in memory.
+    /// Returns an order, if this shard is its home shard and its record is in memory.
     pub fn order(&self, order: &str) -> Option<&Order> {
         self.records.get(&order_key(order))?.order.as_ref()
     }
@@ -116,7 +121,7 @@ impl Shard {
         self.records.len()
     }
 
-    /// Returns the keys and records that may be evicted, which excludes the records of open orders.
+    /// Returns the records that may be evicted, with their keys. Only the records of open orders are left out.
     pub fn closed_records(&self) -> impl Iterator<Item = (&String, &Record)> {
         let is_open = |key: &str| {
             order_id_from_key(key).is_some_and(|order| self.open_orders.contains_key(order))
@@ -145,9 +150,11 @@ impl Shard {
         self.open_orders.values()
     }
 
-    /// Adds items of a product. Refuses with `Decided(false)` if the sum of all the product's restocks would overflow
-    /// 64 bits. No field of a [`Product`] can exceed that sum, so none can overflow. A refusal need not be recorded:
-    /// the sum only grows, so a retry is refused too.
+    /// Adds `quantity` items to a product's stock. Returns `Output::Decided(false)` to refuse the restock if the sum of
+    /// all the product's restocks would overflow a `u64`. No field of a [`Product`] can exceed that sum, so this check
+    /// protects every field from overflow.
+    ///
+    /// A refusal is not recorded. The sum only grows, so a retry would be refused too.
     fn restock(&mut self, id: &str, product: &str, quantity: u64) -> Output {
         let key = restock_key(id);
         if self.holds(&key) {
@@ -239,12 +246,15 @@ impl Shard {
         self.set_part_state(&form.order, part);
     }
 
+    /// Records the decision on an order at its home shard, and closes the order. The first decision is final.
     fn decide(&mut self, order: &str, accepted: bool) {
         self.open_orders.remove(order);
         let order = self.order_mut(order);
         order.accepted.get_or_insert(accepted);
     }
 
+    /// Records a payment for an order. An accepted order keeps its first payment and refunds any further payments. A
+    /// rejected order refunds all payments.
     fn pay(&mut self, id: &str, payment: &str) -> Output {
         let is_open = self.open_orders.contains_key(id);
         let order = self.order_mut(id);
@@ -254,6 +264,7 @@ impl Shard {
         let is_first = order.payments.first().is_some_and(|first| first == payment);
         Output::Payment(match order.accepted {
             None if is_open => return Output::Undecided,
+            // The payment arrived before its order, so hold the payment.
             None => PaymentStatus::Held,
             Some(true) if is_first => PaymentStatus::Paid,
             Some(_) => PaymentStatus::Refunded,
@@ -269,7 +280,7 @@ impl Shard {
         record.part = Some(part);
     }
 
-    /// Returns an order whose home is this shard, and creates it if necessary.
+    /// Returns an order, and creates it if necessary. This shard must be the order's home shard.
     fn order_mut(&mut self, order: &str) -> &mut Order {
         let record = self.records.entry(order_key(order)).or_default();
         record.order.get_or_insert_default()

@@ -1,4 +1,8 @@
-//! Tests the effect of each command, and checks that commands are idempotent.
+//! Tests the effect of each command on a shard, and checks that commands are idempotent.
+//!
+//! An order goes through a two-phase commit. Each shard reserves its part of the order, and then *settles* that part by
+//! selling or releasing the items. Finally, the order's *home* shard records the decision. An order is *open* at a
+//! shard until the shard has applied its last command for that order.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +22,7 @@ fn order_form(order: &str, home: ShardId, parts: &[(ShardId, u64)]) -> Rc<OrderF
     })
 }
 
-/// Returns shard 1 with `quantity` items of product `p`.
+/// Creates a shard with ID 1, and stocks it with `quantity` items of product `p`.
 fn shard_with_stock(quantity: u64) -> Shard {
     let mut shard = Shard::new(1);
     restock(&mut shard, "r0", quantity);
@@ -34,7 +38,8 @@ fn restock(shard: &mut Shard, restock: &str, quantity: u64) {
     });
 }
 
-/// Reserves items in shard 1 for an order that spans shards 1 and 2. The order's home is shard 0.
+/// Reserves items in shard 1 for an order that spans shards 1 and 2. The order's home is shard 0. Returns whether the
+/// reservation succeeded.
 fn reserve(shard: &mut Shard, order: &str, quantity: u64) -> bool {
     let form = order_form(order, 0, &[(1, quantity), (2, 1)]);
     shard.apply(&Command::Reserve(form)) == Output::Reserved(true)
@@ -46,12 +51,13 @@ fn settle(shard: &mut Shard, order: &str, accepted: bool) {
     shard.apply(&Command::Settle { order, accepted });
 }
 
-/// Records the order's final decision, as its home shard does.
+/// Records whether the order is accepted. `shard` must be the order's home.
 fn decide(shard: &mut Shard, order: &str, accepted: bool) {
     let order = order.into();
     shard.apply(&Command::Decide { order, accepted });
 }
 
+/// Pays for order `o`.
 fn pay(shard: &mut Shard, payment: &str) -> Output {
     let (order, payment) = ("o".into(), payment.into());
     shard.apply(&Command::Pay { order, payment })
@@ -111,7 +117,7 @@ fn reserved_order_stays_open_until_it_is_settled() {
     assert!(shard.open_order("o1").is_some());
     settle(&mut shard, "o1", true);
     assert!(shard.open_order("o1").is_none());
-    assert_eq!(shard.order("o1"), None, "its home is elsewhere");
+    assert_eq!(shard.order("o1"), None, "another shard is the order's home");
 }
 
 #[test]
@@ -156,6 +162,8 @@ fn home_shard_keeps_order_open_until_it_is_decided() {
     assert_eq!((product.stock, product.reserved), (2, 0));
 }
 
+/// If a payment arrives before its order, the shard *holds* the payment. Once the order is accepted, the first payment
+/// is applied and the second is refunded.
 #[test]
 fn first_held_payment_is_applied_after_acceptance() {
     let mut shard = Shard::new(1);
@@ -170,7 +178,8 @@ fn first_held_payment_is_applied_after_acceptance() {
     assert_eq!(pay(&mut shard, "y2"), refunded);
 }
 
-/// Generates a random command with IDs from a small set. The resulting sequence need not follow the commit protocol.
+/// Generates a random command with IDs from a small set. A sequence of such commands may violate the two-phase commit
+/// protocol.
 fn random_command(rng: &mut impl rand::Rng) -> Command {
     let mut id = |kind: char, count: u32| format!("{kind}{}", rng.random_range(0..count));
     let (order, payment, restock) = (id('o', 12), id('y', 3), id('r', 12));
@@ -197,6 +206,8 @@ fn random_command(rng: &mut impl rand::Rng) -> Command {
     }
 }
 
+/// A shard stores the outcomes of commands in records. A *closed* record belongs to no open order, so it can be evicted
+/// from memory and restored on demand. Evicting records at random must not change any outcome.
 #[test]
 fn eviction_does_not_change_outcomes() {
     for seed in 0..50 {
@@ -217,7 +228,7 @@ fn eviction_does_not_change_outcomes() {
             let closed_keys = evicting_shard.closed_records().map(|(key, _)| key.clone());
             let keys_to_evict: Vec<String> = closed_keys.filter(|_| rng.random_bool(0.3)).collect();
             for key in keys_to_evict {
-                let record = evicting_shard.evict(&key).expect("it is in memory");
+                let record = evicting_shard.evict(&key).expect("the record is in memory");
                 evicted.insert(key, record);
             }
         }

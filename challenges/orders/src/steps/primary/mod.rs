@@ -1,10 +1,11 @@
 //! Primary-backup replication without consensus. One replica of a shard, the primary, executes all commands and
 //! forwards them to the backups.
 //!
-//! Each lesson step that uses this module implements [`Step`], which chooses the primary and decides when the client
-//! gets its reply. Both of these steps (`bully` and `ring`) assume that a silent node has crashed. A partition can
-//! therefore cause split brain, in which two primaries sell the same items. When the partition heals, one primary
-//! overwrites its state with the other's.
+//! Two steps of the lesson, `bully` and `ring`, use this module. Each implements [`Step`] to choose the primary and to
+//! decide when the client gets its reply.
+//!
+//! Both steps assume that a silent node has crashed. A partition can therefore cause split brain: two primaries sell
+//! the same items. When the partition heals, one primary discards its state and adopts the other primary's state.
 
 mod replica;
 
@@ -27,22 +28,23 @@ use crate::hardened::shop::{Command, OrderForm, Output, Shard, ShardId};
 /// The interval at which every node sends heartbeats to every other node.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 
-/// A node is suspected of having crashed after this much silence, which means two missed heartbeats.
+/// A node is suspected of having crashed if it is silent for this long. That is long enough to miss two heartbeats.
 const SUSPECT_AFTER: Duration = Duration::from_secs(1);
 
-/// How long the primary waits for a backup to acknowledge a command before it suspects that backup.
+/// How long the primary waits for a backup to acknowledge a command. After that, the backup is suspected of having
+/// crashed.
 const REPLICATION_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// How long a replica waits for a copy of the primary's state.
 const COPY_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// A message between the replicas of two nodes.
+/// A message of the replication protocol.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "primary", rename_all = "snake_case")]
 pub enum Message {
-    /// The sender is alive.
+    /// A heartbeat, which shows that the sender is alive.
     Alive,
-    /// A command that the primary has executed.
+    /// Tells a backup to execute a command that the primary has already executed.
     Execute {
         /// The shard.
         shard: ShardId,
@@ -62,9 +64,9 @@ pub enum Message {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
-    /// The command was executed, or is buffered until its predecessors arrive.
+    /// The backup has executed the command, or has buffered it because earlier commands are still missing.
     Executed,
-    /// The state of a shard, or `None` if the replying node is not its primary.
+    /// The version and state of a shard, or `None` if the replying node is not the shard's primary.
     State(Option<(Version, Shard)>),
 }
 
@@ -80,13 +82,13 @@ struct PrimaryOk {
     answer: Answer,
 }
 
-/// Chooses the primary, and decides when a client learns the outcome of a command.
+/// The behavior that differs between the lesson's steps: which node is the primary, and when a client gets its reply.
 pub(crate) trait Step: 'static {
-    /// Returns the primary of a shard with these members, as far as this node knows.
+    /// Returns which of a shard's `members` is the primary, as far as this node knows.
     fn primary(&self, replicas: &PrimaryBackup, members: &[NodeId], cx: &Context)
     -> Option<NodeId>;
 
-    /// Sends a command to the other replicas, and its output to the client.
+    /// Sends a command to the backups, and sends the command's output to the client.
     fn replicate_and_reply(
         &self,
         replicas: &PrimaryBackup,
@@ -111,12 +113,13 @@ pub(crate) struct ExecutedCommand {
     pub reply_sender: oneshot::Sender<Output>,
 }
 
-/// The replicas of a node.
+/// All shard replicas on one node, and the protocol that keeps them up to date.
 #[derive(Clone)]
 pub(crate) struct PrimaryBackup(Rc<Inner>);
 
 struct Inner {
     step: Box<dyn Step>,
+    /// For each shard, the nodes that hold a replica.
     members: BTreeMap<ShardId, Vec<NodeId>>,
     replicas: RefCell<BTreeMap<ShardId, Replica>>,
     /// The arrival time of the latest message from each peer.
@@ -126,7 +129,7 @@ struct Inner {
 }
 
 impl PrimaryBackup {
-    /// Creates empty replicas of the shards whose members include this node.
+    /// Creates an empty replica of each shard that has this node as a member.
     pub(crate) fn new(
         cx: &Context,
         step: impl Step,
@@ -207,8 +210,8 @@ impl PrimaryBackup {
         Some((replica.version(), replica.shard().clone()))
     }
 
-    /// Executes a command from the primary, in the primary's order. Returns false if this replica is out of sync
-    /// and needs a copy of the primary's state.
+    /// Executes a command from the primary, or buffers it if earlier commands are missing. Returns false if the local
+    /// replica is out of sync and needs a copy of the primary's state.
     fn apply_from_primary(&self, shard: ShardId, version: Version, command: Command) -> bool {
         let mut replicas = self.0.replicas.borrow_mut();
         let Some(replica) = replicas.get_mut(&shard) else {
@@ -236,13 +239,13 @@ impl PrimaryBackup {
         }
     }
 
-    /// Marks this node as having joined the cluster. Before this call, the node does not recognize any primary.
+    /// Records that this node has joined the cluster. Until then, the node treats every shard as having no primary.
     pub(crate) fn set_ready(&self) {
         self.0.is_ready.set(true);
     }
 
-    /// Replaces each local replica with a copy of its primary's state, if the primary replies. The primary is not known
-    /// yet, so this asks every peer.
+    /// Fetches the state of each shard from the shard's primary. The primaries are not known yet, so this method asks
+    /// every peer. If no primary replies, the local replica stays unchanged.
     pub(crate) async fn fetch_all_states(&self, cx: &Context) {
         for shard in self.0.members.keys() {
             for peer in cx.peers() {
@@ -258,8 +261,8 @@ impl PrimaryBackup {
         }
     }
 
-    /// Sends a command to the other live replicas, and waits until they have executed it. A replica that does not
-    /// reply in time is suspected of having crashed.
+    /// Sends a command to the live backups, and waits for their acknowledgements. A backup that does not reply in time
+    /// is suspected of having crashed.
     pub(crate) async fn replicate(&self, cx: &Context, executed: &ExecutedCommand) {
         let request = OutgoingMessage::Primary(executed.message.clone());
         let live_backups = self.other_members(cx, executed.shard);

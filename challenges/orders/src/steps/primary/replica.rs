@@ -1,4 +1,4 @@
-//! One replica of a shard, which executes commands in its primary's order.
+//! One replica of a shard. Every replica executes commands in the same order as the shard's primary.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use crate::hardened::shop::{Command, Output, Shard, ShardId};
 /// missing commands were lost.
 const MAX_OUT_OF_ORDER: usize = 20;
 
-/// The version of a shard's state: a random epoch that identifies one uninterrupted tenure of a primary, and the
-/// number of commands executed in that epoch.
+/// The version of a shard's state. An *epoch* is a period during which one node is continuously the primary. A version
+/// consists of the epoch's random ID and the number of commands executed in that epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     epoch: u64,
@@ -22,7 +22,8 @@ pub struct Version {
 pub(super) struct Replica {
     shard: Shard,
     version: Version,
-    /// True if this node was the primary for the last command.
+    /// Whether this replica currently acts as the primary. The flag is cleared when the replica accepts a command or a
+    /// state from another primary.
     is_primary: bool,
     /// Commands that arrived before their predecessors, keyed by their number within the epoch.
     out_of_order: BTreeMap<u64, Command>,
@@ -46,7 +47,8 @@ impl Replica {
         self.version
     }
 
-    /// Makes this replica the primary. If it was not the primary already, starts a new epoch with the given ID.
+    /// Makes this replica the primary, and starts a new epoch with the ID `epoch`. Does nothing if this replica is
+    /// already the primary.
     pub(super) fn become_primary(&mut self, epoch: u64) {
         if !self.is_primary {
             self.is_primary = true;
@@ -61,8 +63,9 @@ impl Replica {
         self.shard.apply(command)
     }
 
-    /// Executes a command from the primary once its predecessors have been executed. Returns false if this replica
-    /// needs a copy of the primary's state, because it is in another epoch or its buffer is full.
+    /// Executes a command from the primary, or buffers it if earlier commands are missing. Returns false if this
+    /// replica needs a copy of the primary's state. That happens if the command is from a different epoch, or if the
+    /// buffer is full.
     pub(super) fn apply_from_primary(&mut self, version: Version, command: Command) -> bool {
         self.is_primary = false;
         if self.version.epoch != version.epoch {
@@ -87,9 +90,9 @@ impl Replica {
         let is_stale = if is_same_epoch {
             self.version.commands >= version.commands
         } else {
-            // Epochs are random, so they cannot be compared. But if this replica has entered a new epoch since its
-            // request, as primary or as backup, treat the received state as stale, because it lacks the commands of
-            // that epoch.
+            // Epoch IDs are random, so they do not show which epoch is newer. The received state counts as stale if
+            // this replica has entered a new epoch (as primary or backup) since the request. Installing the state would
+            // then lose the commands of the new epoch.
             self.version.epoch != version_at_request.epoch
         };
         if is_stale {

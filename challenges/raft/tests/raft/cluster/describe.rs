@@ -1,4 +1,5 @@
-//! Formats messages and records for transcripts.
+//! Formats Raft messages and disk records for test transcripts, which list what happened in a scenario. A log entry is
+//! shown as `index:term`.
 
 use raft::{Entry, Packet, Record, Rpc, Voters};
 
@@ -76,7 +77,8 @@ pub fn describe_packet(packet: &Packet<Op>) -> String {
     format!("term {}, {description}", packet.term)
 }
 
-/// Describes a configuration, with a leading space. Returns an empty string for `None`.
+/// Describes a cluster configuration (the set of voters). The text starts with a space, so that it can be appended to
+/// other text. If `voters` is `None`, the text is empty.
 fn describe_voters(voters: Option<&Voters>) -> String {
     voters.map_or(String::new(), |voters| {
         format!(" voters({})", voters.join(", "))
@@ -87,7 +89,7 @@ fn yes_or_no(value: bool) -> &'static str {
     if value { "yes" } else { "no" }
 }
 
-/// Describes a record in one line, as a verb phrase such as "enters term 2".
+/// Describes a record that a server writes to its disk. The description is a verb phrase such as "enters term 2".
 pub fn describe_record(record: &Record<Op>) -> String {
     match record {
         Record::Term {

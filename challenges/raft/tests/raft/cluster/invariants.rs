@@ -10,11 +10,12 @@ use super::{Cluster, Op};
 struct CommittedEntry {
     /// The term of the entry.
     term: Term,
-    /// The current term of the first server that reported the commit. The entry was committed in that term or earlier.
+    /// The current term of the server that first reported this entry as committed. The commit happened in that term or
+    /// earlier.
     commit_term: Term,
 }
 
-/// The fields that must agree between entries with the same index and term.
+/// The content of a log entry. Two entries with the same index and term must have the same content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct EntryContent {
     /// The term of the preceding entry, if known.
@@ -26,8 +27,10 @@ struct EntryContent {
 /// Checks the safety properties in Figure 3 of the Raft paper after every step.
 #[derive(Default)]
 pub struct Invariants {
+    /// The index of the server that was the leader in each term.
     leaders: BTreeMap<Term, usize>,
-    /// The candidate that each voter chose in each term, including votes cast before the voter lost a disk.
+    /// The candidate that got each vote, keyed by (voter, term). A vote stays in this map even if the voter later loses
+    /// its disk.
     votes: BTreeMap<(usize, Term), usize>,
     /// Every entry seen so far, by index and term.
     entries: BTreeMap<(Index, Term), EntryContent>,
@@ -36,12 +39,12 @@ pub struct Invariants {
     states_by_index: BTreeMap<Index, Vec<String>>,
     /// The committed configurations.
     pub configurations: BTreeMap<Index, Voters>,
-    /// For each read, the highest index known to be committed on any server when the read started.
+    /// For each read, the highest index that any server had reported as committed before the read started.
     reads: BTreeMap<ReadId, Index>,
 }
 
 impl Invariants {
-    /// Returns true until a leader of this term has been seen.
+    /// Returns whether `term` has had no leader so far.
     pub fn is_new_term(&self, term: Term) -> bool {
         !self.leaders.contains_key(&term)
     }
@@ -56,9 +59,9 @@ impl Invariants {
     pub fn check(&mut self, cluster: &Cluster, i: usize, output: &Output<Op>) {
         let server = &cluster.servers[i];
         let Some(raft) = &server.raft else { return };
-        // Skip the next two checks for a cluster's only voter, which elects itself and commits alone. If it crashes
-        // before persisting its term and entries, the term may get another leader and other entries. This is safe,
-        // because the server has not sent any message yet.
+        // Skip the next two checks if this server is the only voter. Such a server elects itself and commits entries on
+        // its own. If it crashes before persisting them, the same term may later have another leader and other entries.
+        // That is safe, because the server has not sent any message yet.
         if !(raft.is_member() && raft.voters().len() == 1) {
             self.check_election_safety(raft, i);
             self.check_log_matching(raft);
@@ -121,8 +124,8 @@ impl Invariants {
         }
     }
 
-    /// Checks that entries with the same index and term have equal commands and equal predecessors; by induction, all
-    /// earlier entries are equal too.
+    /// Checks that entries with the same index and term have the same content, which includes the term of the preceding
+    /// entry. By induction, all earlier entries are then equal too.
     fn check_log_matching(&mut self, raft: &Raft<Op>) {
         let log = &raft.persistent().log;
         for entry in log.entries() {
@@ -138,8 +141,8 @@ impl Invariants {
         }
     }
 
-    /// Checks that each committed configuration differs from its predecessor by one server, so that any two majorities
-    /// share a server.
+    /// Checks that each committed configuration differs from its predecessor by exactly one server. This guarantees
+    /// that every majority of the old configuration overlaps every majority of the new one.
     fn check_configuration_safety(&self, cluster: &Cluster) {
         let initial_voters = Voters::from(&cluster.names[..cluster.initial_voter_count]);
         let mut previous = &initial_voters;

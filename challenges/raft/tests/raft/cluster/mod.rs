@@ -1,9 +1,13 @@
-//! A simulated cluster with no runtime, real disks or real clocks. The network is a list of in-flight messages. The
-//! test decides which server acts next.
+//! A simulated Raft cluster. It needs no async runtime, and its disks and clocks are plain values. The network is a
+//! list of in-flight messages. The test decides which server acts next.
 //!
-//! The cluster performs the servers' I/O: it takes a server's *output*, writes the output's records to the server's
-//! disk, and then sends the output's messages. A cluster may use the *admission* protocol, which keeps a server with an
-//! empty disk from voting until that is safe. Methods identify a server by its index `i`, and server 0 is named `n1`.
+//! A server does no I/O itself. Instead, it produces an *output*, which holds records to persist, messages to send and
+//! entries to apply. The cluster writes the records to the server's disk, and then sends the messages.
+//!
+//! A cluster may use the *admission* protocol. Under this protocol, a server that starts with an empty disk cannot vote
+//! until it has been *admitted*, because it might have forgotten earlier votes and entries.
+//!
+//! Methods identify a server by its index `i`. Indices start at 0 but names start at `n1`.
 
 mod describe;
 mod invariants;
@@ -38,6 +42,7 @@ pub struct InFlightMessage {
     pub from: usize,
     pub to: usize,
     pub packet: Packet<Op>,
+    /// Data that the admission protocol attaches to the Raft packet.
     pub note: Option<Note>,
 }
 
@@ -47,13 +52,13 @@ pub struct Server {
     pub raft: Option<Raft<Op>>,
     /// The records on the server's disk.
     pub disk: Vec<Record<Op>>,
-    /// An output whose records are being written.
+    /// The output whose records are being written to disk, or `None` if no write is in progress.
     pub pending_output: Option<Output<Op>>,
-    /// `None` if the cluster does not use the admission protocol.
+    /// The server's side of the admission protocol, or `None` if the cluster does not use that protocol.
     pub admission: Option<Admission<Raft<Op>>>,
     /// The admission state on the server's disk.
     admission_state: Option<AdmissionState>,
-    /// The admission state that is being written, and the messages that wait for the write.
+    /// The admission state that is being written to disk, and the messages to send when the write finishes.
     pending_admission_write: (Option<AdmissionState>, Vec<Outbound<Packet<Op>>>),
     /// The time on the server's clock.
     pub now: Duration,
@@ -67,7 +72,7 @@ pub struct Server {
 /// A cluster of servers `n1`, `n2`, ….
 pub struct Cluster {
     pub names: Vec<NodeId>,
-    /// Number of servers in the initial configuration.
+    /// The number of servers in the initial configuration.
     pub initial_voter_count: usize,
     pub servers: Vec<Server>,
     pub network: Vec<InFlightMessage>,
@@ -94,6 +99,8 @@ impl Server {
             .map(|admission_state| &admission_state.status);
         let log = self.persistent_state().log;
         let (term, index) = (log.last_term(), log.last_index());
+        // A log that reaches `floor.log` contains every committed entry that the server may have acknowledged before it
+        // lost its disk.
         matches!(status, Some(Status::Member { floor, .. }) if floor.log <= LogEnd { term, index })
     }
 
@@ -136,7 +143,7 @@ impl Cluster {
         cluster
     }
 
-    /// Restarts a newly created cluster with an admission filter in front of each server.
+    /// Enables the admission protocol in a newly created cluster, and restarts all servers.
     pub fn with_admission(mut self) -> Self {
         self.has_admission = true;
         for i in 0..self.servers.len() {
@@ -169,8 +176,8 @@ impl Cluster {
         server.applied_index = 0;
     }
 
-    /// Crashes a server. If a write is in progress, its messages are lost, and its records reach the disk only if
-    /// `write_completes` is true.
+    /// Crashes a server. If a disk write is in progress, the messages that were waiting for the write are lost.
+    /// `write_completes` determines whether the records still reach the disk.
     pub fn crash(&mut self, i: usize, write_completes: bool) {
         let server = &mut self.servers[i];
         server.raft = None;
@@ -182,13 +189,16 @@ impl Cluster {
         }
     }
 
-    /// Returns a running server.
+    /// Returns the Raft instance of server `i`.
     ///
     /// # Panics
     ///
     /// Panics if the server is down.
     pub fn raft(&mut self, i: usize) -> &mut Raft<Op> {
-        self.servers[i].raft.as_mut().expect("the server runs")
+        self.servers[i]
+            .raft
+            .as_mut()
+            .expect("the server is running")
     }
 
     /// Advances the clock of one server.
@@ -209,13 +219,15 @@ impl Cluster {
         }
     }
 
-    /// Takes a server's output, writes its records, sends its messages and applies its entries. Returns the output.
+    /// Takes a server's output, and then writes the records, sends the messages and applies the committed entries.
+    /// Returns the output.
     pub fn process_output(&mut self, i: usize) -> Output<Op> {
         self.begin_write(i);
         self.finish_write(i)
     }
 
-    /// Takes a server's output, unless a write is in progress, and begins to write its records.
+    /// Takes a server's output, and begins to write the output's records. Does nothing if the server is down or a write
+    /// is already in progress.
     pub fn begin_write(&mut self, i: usize) {
         let server = &mut self.servers[i];
         if let (Some(raft), None) = (&mut server.raft, &server.pending_output) {
@@ -236,7 +248,8 @@ impl Cluster {
         }
     }
 
-    /// Sends the messages that need not wait for a server's disk write. Returns the number of messages.
+    /// Sends the messages that a server may send while its disk write is still in progress. Returns the number of
+    /// messages.
     pub fn send_during_write(&mut self, i: usize) -> usize {
         let server = &mut self.servers[i];
         let Some(raft) = &mut server.raft else {
@@ -257,14 +270,15 @@ impl Cluster {
             let to = self.names.iter().position(|name| *name == to);
             self.network.push(InFlightMessage {
                 from,
-                to: to.expect("servers write to servers"),
+                to: to.expect("the recipient is a server of this cluster"),
                 packet,
                 note,
             });
         }
     }
 
-    /// Finishes the write in progress, and processes the rest of the output. Returns the output.
+    /// Finishes the disk write, and then sends the output's messages and applies its committed entries. Returns the
+    /// output.
     pub fn finish_write(&mut self, i: usize) -> Output<Op> {
         let Some(output) = self.servers[i].pending_output.take() else {
             return Output::default();
@@ -307,8 +321,10 @@ impl Cluster {
         }
     }
 
-    /// Replaces a server's applied entries with a snapshot. No write may be in progress. With `local_snapshots`, the
-    /// data gets a prefix that only this server can parse, which simulates a reference to local files.
+    /// Replaces a server's applied entries with a snapshot. The server must not have a write in progress.
+    ///
+    /// If `config.local_snapshots` is set, the snapshot's data gets a prefix that only this server can parse. This
+    /// simulates a snapshot that refers to local files.
     pub fn compact(&mut self, i: usize) {
         let server = &mut self.servers[i];
         let data = if self.config.local_snapshots {
@@ -340,7 +356,7 @@ fn without_notes(messages: Vec<(NodeId, Packet<Op>)>) -> Vec<Outbound<Packet<Op>
 
 /// Serializes the state of a server.
 fn serialize_state(state: &[String]) -> String {
-    serde_json::to_string(state).expect("strings are JSON")
+    serde_json::to_string(state).expect("strings can be serialized")
 }
 
 /// Parses snapshot data on server `i`.

@@ -1,4 +1,4 @@
-//! A cluster whose clocks advance in lockstep, and whose messages take one tick.
+//! A test cluster in which all clocks advance in lockstep, and every message takes one tick to arrive.
 
 use std::time::Duration;
 
@@ -8,14 +8,17 @@ use super::{Cluster, InFlightMessage, Invariants, Op};
 
 const TICK_MS: u64 = 10;
 
-/// A cluster whose servers use the admission protocol, so that they can recover from a lost disk. The invariants are
-/// checked after every tick.
+/// A cluster that checks Raft's invariants after every tick.
+///
+/// The servers can recover from a lost disk, because they use the *admission protocol*. That protocol decides when a
+/// server with an empty disk is *admitted*, which means that it may vote and acknowledge entries.
 pub struct TimedCluster {
     pub cluster: Cluster,
     invariants: Invariants,
 }
 
 impl TimedCluster {
+    /// Creates a cluster of `size` servers, all of which are voters.
     pub fn new(size: usize, config: Config) -> Self {
         Self {
             cluster: Cluster::new(size, size, config, 0).with_admission(),
@@ -30,7 +33,7 @@ impl TimedCluster {
         });
     }
 
-    /// Runs for `ms` milliseconds, and drops each message for which `is_delivered` returns false.
+    /// Runs for `ms` milliseconds. Delivers the messages that `is_delivered` accepts, and drops the rest.
     pub fn run_with(&mut self, ms: u64, mut is_delivered: impl FnMut(&InFlightMessage) -> bool) {
         for _ in 0..ms / TICK_MS {
             for message in std::mem::take(&mut self.cluster.network) {
@@ -47,7 +50,8 @@ impl TimedCluster {
         }
     }
 
-    /// Returns the index of the running leader with the highest term.
+    /// Returns the index of the leader, or `None` if no running server is a leader. If several servers consider
+    /// themselves the leader, returns the one with the highest term.
     pub fn leader(&self) -> Option<usize> {
         let servers = self.cluster.servers.iter().enumerate();
         let running_servers = servers.filter_map(|(i, server)| Some((i, server.raft.as_ref()?)));

@@ -1,5 +1,7 @@
-//! Checks the simulated cluster: its safety invariants after every millisecond, and its convergence after the faults
-//! have ended. Each broker has one *journal* of entries for each *shard* (a group of keys).
+//! Assertions about the simulated cluster. The safety invariants are checked after every millisecond, and convergence
+//! is checked after the faults have ended.
+//!
+//! A *shard* is a group of keys. Each broker stores a shard's entries in a replicated log, called a *journal*.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +10,8 @@ use tokio::sync::oneshot::error::TryRecvError;
 use super::cluster::SimulatedCluster;
 use super::faults::FaultRates;
 
-/// When a journal changes, only this many of its latest committed entries are compared with those that any broker has
-/// committed before.
+/// Each time a journal changes, it is compared with the entries that are known to be committed. The comparison covers
+/// only this many of the most recent entries.
 const RECHECKED_ENTRIES: usize = 50;
 
 /// How long the cluster runs without faults before all brokers must agree.
@@ -23,6 +25,7 @@ impl SimulatedCluster {
             let Some(broker) = broker else { continue };
             for (shard_index, shard) in broker.shards.iter().enumerate() {
                 let lengths = (shard.journal.len(), shard.journal.committed_len());
+                // Skip the journal if its lengths have not changed since the last check.
                 if std::mem::replace(&mut self.checked_lengths[node][shard_index], lengths)
                     == lengths
                 {
@@ -59,7 +62,7 @@ impl SimulatedCluster {
         self.scheduled_kills.clear();
         self.restart_at.fill(self.now);
         for _ in 0..FAULT_FREE_PERIOD_MS {
-            // Clients send no new messages.
+            // The send rate is 0, so clients send no new messages.
             self.step(0.0);
         }
         for (node, broker) in self.brokers.iter().enumerate() {

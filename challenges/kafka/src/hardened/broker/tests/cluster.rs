@@ -1,8 +1,11 @@
 //! Simulates brokers, their network and their lin-kv calls, in steps of one millisecond.
 //!
-//! Each *shard* (a group of keys) has a *journal* of entries, and a *leadership record* in lin-kv that names its leader
-//! and in-sync replicas. A *join* adds an in-sync replica. The leader *announces* a join by setting `joining` in the
-//! batches of entries that it sends.
+//! A *shard* is a group of keys. Each shard has a *journal* (a replicated log of entries). It also has a *leadership
+//! record*, which is stored in lin-kv and names the shard's leader and in-sync replicas. Brokers send each other
+//! *batches*, which carry journal entries.
+//!
+//! In a *join*, a node becomes an in-sync replica. The leader *announces* a join by setting the `joining` flag in its
+//! batches. A batch is *overtaken* if it was sent before such an announcement but arrives after the announcement.
 
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
@@ -20,14 +23,16 @@ use crate::hardened::journal::Entry;
 use crate::hardened::leadership::{Leadership, Member, Proposal};
 use crate::hardened::wire::{AppendEntries, Batch};
 
-/// A compare-and-set of a leadership record in lin-kv. It may take effect after its caller was killed.
+/// A call to lin-kv that performs a compare-and-set on a leadership record. The call may take effect after its caller
+/// has been killed.
 pub struct LinKvCall {
+    /// The calling node and its incarnation number.
     caller: Member,
     pub proposal: Proposal,
     /// The time of the call's next event: first its execution, then the arrival of its reply.
     next_event_at: Instant,
-    /// `None` until the call has been executed. Afterward, the inner value is the record that lin-kv held after the
-    /// call, or `None` for an error reply.
+    /// `None` until the call has been executed. `Some(Some(record))` holds the record that lin-kv stored after the
+    /// call, and `Some(None)` is an error reply.
     reply: Option<Option<Leadership>>,
 }
 
@@ -39,16 +44,15 @@ struct InFlightMessage {
     json: String,
 }
 
-/// Event counts, with which the tests verify that the faults had an effect.
+/// Counts of events in a run. The tests use these counts to verify that the faults had an effect.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EventCounts {
     pub kills: u64,
-    /// Changes to leadership records.
+    /// The number of changes to leadership records.
     pub record_changes: u64,
-    /// Changes that added an in-sync replica.
+    /// The number of record changes that added an in-sync replica.
     pub joins: u64,
-    /// Batches that were sent before a join but arrived after its announcement, while the receiver had later
-    /// uncommitted entries.
+    /// The number of overtaken batches. See `count_overtaken_batch` for the exact conditions.
     pub overtaken_by_join: u64,
 }
 
@@ -66,11 +70,13 @@ pub struct SimulatedCluster {
     pub now: Instant,
     pub rates: FaultRates,
     settings: Settings,
-    /// `None` while a node is down.
+    /// The broker on each node, or `None` while the node is down.
     pub brokers: Vec<Option<Broker>>,
     /// How many times each node has started.
     pub incarnations: Vec<u64>,
+    /// The time at which each node restarts, if it is down.
     pub restart_at: Vec<Instant>,
+    /// The planned kills, as `(time, node)` pairs.
     pub scheduled_kills: Vec<(Instant, usize)>,
     network: Vec<InFlightMessage>,
     /// The links that drop all messages, as `(sender, receiver)` pairs.
@@ -80,14 +86,15 @@ pub struct SimulatedCluster {
     pub lin_kv_calls: Vec<LinKvCall>,
     /// For each shard, all entries that any broker ever committed.
     pub committed_entries: Vec<Vec<Entry>>,
-    /// The total and committed length of each journal at the last check, indexed by node and shard.
+    /// The lengths of each journal at the last invariant check, as `(all entries, committed entries)`. The outer index
+    /// is the node, and the inner index is the shard.
     pub checked_lengths: Vec<Vec<(usize, usize)>>,
-    /// The key, message and reply channel of each unanswered send.
+    /// The clients' unanswered `send` requests, as `(key, message, channel that receives the offset)`.
     pub pending_sends: Vec<(String, u64, oneshot::Receiver<u64>)>,
-    /// The messages that were acknowledged, by key and offset.
+    /// The client messages that were acknowledged, indexed by key and then by offset.
     pub acked_messages: BTreeMap<String, BTreeMap<u64, u64>>,
-    /// The most recent join announcement that each receiver got for each shard, as the version of the leadership record
-    /// and the journal position at which the announcing batch ended.
+    /// Maps `(receiver, shard)` to the most recent join announcement that has arrived. An announcement is stored as
+    /// `(version of the leadership record, journal position at the end of the batch)`.
     join_announcements: BTreeMap<(Member, usize), (u64, usize)>,
     pub counts: EventCounts,
 }
@@ -127,7 +134,8 @@ impl SimulatedCluster {
         }
     }
 
-    /// Advances time by one millisecond. Each node receives a client message with probability `send_rate`.
+    /// Advances time by one millisecond. For each node, `send_rate` is the probability that a client sends it a message
+    /// in this step.
     pub fn step(&mut self, send_rate: f64) {
         self.now += Duration::from_millis(1);
         self.inject_faults();
@@ -162,7 +170,8 @@ impl SimulatedCluster {
         }
     }
 
-    /// Sends a broker's due batches over the network, and its proposals to lin-kv.
+    /// Hands a broker's outgoing batches to the network. Also starts a lin-kv call for each record change that the
+    /// broker proposes.
     fn flush_output(&mut self, node: usize) {
         let Some(broker) = &mut self.brokers[node] else {
             return;
@@ -212,7 +221,8 @@ impl SimulatedCluster {
         }
     }
 
-    /// Counts batches that were sent before a join but arrive after its announcement.
+    /// Increments `overtaken_by_join` if a batch was overtaken and the receiver has uncommitted entries beyond the end
+    /// of the batch. If the batch announces a join, this method only records the announcement.
     fn count_overtaken_batch(&mut self, to: usize, shard: usize, append: &AppendEntries) {
         let receiver = self.member(to);
         let end = append.end_position();

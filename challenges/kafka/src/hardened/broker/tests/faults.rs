@@ -9,30 +9,31 @@ use tokio::time::Instant;
 use super::cluster::SimulatedCluster;
 use crate::hardened::leadership::Leadership;
 
-/// How often each fault happens.
+/// The frequency of each fault, and the message delay.
 #[derive(Clone, Copy, Default)]
 pub struct FaultRates {
     /// Fraction of messages that are lost.
     pub loss: f64,
     /// Fraction of messages that are delivered twice.
     pub duplication: f64,
-    /// The maximum delay of an ordinary message.
+    /// The maximum delay of a message that is not late (see `late`).
     pub max_delay_ms: u64,
     /// Fraction of messages that are *late*: their maximum delay is [`MAX_LATENESS_MS`] instead of `max_delay_ms`.
     pub late: f64,
-    /// Probability per millisecond that a link or a node is cut off.
+    /// Probability per millisecond that one link is cut or one node is isolated.
     pub cuts: f64,
     /// Probability per millisecond that all cut links are restored.
     pub heals: f64,
     /// Probability per millisecond that a node is killed.
     pub kills: f64,
-    /// Probability that a leader is killed just after a node has joined its in-sync replicas.
+    /// Probability that a shard's leader is killed just after a node has joined the shard's in-sync replicas.
     pub leader_kills: f64,
-    /// Fraction of lin-kv calls that return an error although they took effect.
+    /// Fraction of lin-kv calls that take effect but return an error.
     pub lin_kv_errors: f64,
 }
 
-/// The maximum delay of a late message. It is long enough for a node to join the in-sync replicas in the meantime.
+/// The maximum delay of a late message. It is long enough that a node can join the in-sync replicas while the message
+/// is in flight.
 const MAX_LATENESS_MS: u64 = 2000;
 
 /// The maximum time until a killed node restarts.
@@ -68,8 +69,11 @@ impl SimulatedCluster {
         }
     }
 
-    /// With probability `leader_kills`, schedules the worst case after a node has joined the in-sync replicas: the
-    /// leader dies and the other in-sync followers may be cut off, so that the new follower has to take over.
+    /// Called after a new follower has joined the in-sync replicas. `previous_record` lists the leader and the in-sync
+    /// replicas from before the join.
+    ///
+    /// With probability `leader_kills`, schedules a kill of the leader, and isolates each of the old followers with
+    /// probability 0.5. This provokes the worst case, in which the new follower has to take over.
     pub fn maybe_schedule_leader_kill(&mut self, previous_record: &Leadership) {
         if !self.rng.random_bool(self.rates.leader_kills) {
             return;
@@ -84,7 +88,8 @@ impl SimulatedCluster {
         }
     }
 
-    /// Returns the arrival time of each copy of a message that is sent now.
+    /// Returns the arrival times of a message that is sent now. A lost message has no arrival time, and a duplicated
+    /// message can have two.
     pub fn arrival_times(&mut self) -> Vec<Instant> {
         let copies = 1 + usize::from(self.rng.random_bool(self.rates.duplication));
         let mut arrival_times = Vec::new();
@@ -117,8 +122,8 @@ impl SimulatedCluster {
         }
     }
 
-    /// Returns whether every shard (group of keys) has a running in-sync replica other than `node`. Only then does
-    /// DESIGN.md guarantee that a kill loses nothing.
+    /// Returns whether every shard (group of keys) has a running in-sync replica other than `node`. DESIGN.md
+    /// guarantees that a kill loses no data, but only under this condition.
     fn is_safe_to_kill(&self, node: usize) -> bool {
         let has_survivor = |leadership: &Leadership| {
             leadership.in_sync.iter().any(|member| {
@@ -128,6 +133,7 @@ impl SimulatedCluster {
                     && member.incarnation == self.incarnations[member.node]
             })
         };
+        // A lin-kv call that is still in flight may install its proposed record, so check those records too.
         let proposed_records = self.lin_kv_calls.iter().map(|call| &call.proposal.to);
         self.lin_kv_records
             .iter()

@@ -1,8 +1,10 @@
-//! Tests that a broker ignores stale messages and sends urgent ones immediately.
+//! Tests that a broker ignores stale messages, and that it sends urgent messages immediately.
 //!
 //! A message between brokers is called a *batch*. The argument of `empty_batch` is the sender's *incarnation* number,
-//! which increases on every restart. The tests use shard 0, the group of keys that `n0` leads initially. Each change of
-//! leader starts a new *epoch*.
+//! which increases on every restart.
+//!
+//! The tests use a cluster of three nodes and shard 0 (a shard is a group of keys). The shard's *leadership record*
+//! names its leader, which is initially `n0`. Each change of leader starts a new *epoch*, and the first epoch is 0.
 
 use tokio::time::Instant;
 
@@ -13,7 +15,7 @@ use crate::hardened::journal::Entry;
 use crate::hardened::placement;
 use crate::hardened::wire::{Ack, AppendEntries, Batch, ForwardedRequests};
 
-/// Creates a batch with a committed offset for key `a`.
+/// Creates a batch that carries a committed consumer offset: offset 5 for key `a`.
 fn batch_with_offset(incarnation: u64) -> Batch {
     Batch {
         offsets: [("a".into(), 5)].into(),
@@ -21,7 +23,7 @@ fn batch_with_offset(incarnation: u64) -> Batch {
     }
 }
 
-/// Creates a batch with the first entry of shard 0.
+/// Creates a batch that replicates the first entry of shard 0's journal (its replicated log).
 fn batch_with_entry(epoch: u64) -> Batch {
     let entry = Entry {
         key: "a".into(),
@@ -58,7 +60,7 @@ fn batch_with_ack(epoch: u64) -> Batch {
     }
 }
 
-/// Returns the number of entries of shard 0 in a batch.
+/// Returns the number of entries that a batch carries for shard 0.
 fn entry_count(batch: &Batch) -> usize {
     let shard_appends = batch.appended.iter().filter(|(shard, _)| *shard == 0);
     shard_appends
@@ -66,7 +68,8 @@ fn entry_count(batch: &Batch) -> usize {
         .sum()
 }
 
-/// Starts a follower, has it forward a client's message to `n0`, and then informs it that `n1` is the new leader.
+/// Starts `node` as a follower, and makes it forward a client request to the leader `n0`. Then informs `node` that `n1`
+/// is the new leader. The request is still pending at that point.
 fn broker_after_leader_change(node: usize) -> SingleBroker {
     let mut keys = (0..).map(|key: u32| key.to_string());
     let key = keys.find(|key| placement::shard_of(key, 3) == 0);
@@ -101,6 +104,7 @@ fn message_from_an_earlier_incarnation_is_ignored() {
 #[test]
 fn follower_ignores_entries_from_wrong_leader_or_epoch() {
     let mut n2 = SingleBroker::start(2, 3);
+    // The first batch does not come from the leader, and the second batch has the wrong epoch.
     n2.receive(1, batch_with_entry(0));
     n2.receive(0, batch_with_entry(1));
     assert_eq!(n2.broker.shards[0].journal.len(), 0);
@@ -115,6 +119,7 @@ fn follower_answers_only_stale_acks_with_leadership_record() {
         .leadership()
         .with_new_leader(member(1), vec![member(1), member(2)]);
     n0.broker.apply_leadership(0, new_record.clone(), n0.now);
+    // `n0` is now a follower in epoch 1, so only the ack from epoch 0 is stale.
     n0.receive(2, batch_with_ack(1));
     assert_eq!(n0.take_batch_for(2).leaderships, []);
     n0.receive(2, batch_with_ack(0));

@@ -1,8 +1,9 @@
-//! Randomized tests of brokers, without a runtime.
+//! Randomized tests of brokers. The tests call the brokers directly, without an async runtime.
 //!
-//! Messages between brokers and replies from lin-kv are lost, duplicated, delayed and reordered far more often than on
-//! a real network. Nodes are cut off and killed. Module [`cluster`] simulates the brokers and their network, module
-//! [`faults`] injects the faults, and module [`checks`] asserts the invariants.
+//! The simulated network loses, duplicates, delays and reorders messages far more often than a real network does. This
+//! affects both the messages between brokers and the replies from lin-kv. Nodes are also partitioned and killed. Module
+//! [`cluster`] simulates the brokers and their network, module [`faults`] injects the faults, and module [`checks`]
+//! asserts the invariants.
 //!
 //! Modules [`messages`], [`proposals`], [`recovery`] and [`takeover`] contain unit tests of a single broker.
 
@@ -18,6 +19,8 @@ mod takeover;
 use cluster::{EventCounts, SimulatedCluster};
 use faults::FaultRates;
 
+/// The default fault rates. `cuts`, `heals` and `kills` are probabilities per millisecond. `leader_kills` is the
+/// probability that the leader is killed just after a node has joined the in-sync replicas.
 const FAULTS: FaultRates = FaultRates {
     loss: 0.1,
     duplication: 0.2,
@@ -30,9 +33,9 @@ const FAULTS: FaultRates = FaultRates {
     lin_kv_errors: 0.05,
 };
 
-/// Fault rates under which nodes often rejoin the in-sync replicas and many messages are late. A leader's batch of
-/// entries can then be *overtaken* by a join: it is sent before the join begins, but arrives after a later batch has
-/// announced the join.
+/// Fault rates under which nodes often rejoin the in-sync replicas, and many messages are late. A join can then
+/// *overtake* a batch of entries. That is, the leader sends a batch before the join begins, and the follower receives
+/// that batch after a newer one that announces the join.
 const JOIN_FAULTS: FaultRates = FaultRates {
     loss: 0.2,
     late: 0.1,
@@ -46,8 +49,9 @@ const JOIN_FAULTS: FaultRates = FaultRates {
 /// How long faults are injected, in simulated time.
 const FAULT_PERIOD_MS: u64 = 20_000;
 
-/// For each seed, runs the cluster with faults and then checks that it converges without faults. `send_rate` is the
-/// probability per millisecond that a node gets a client request. Set `EDDY_SEEDS=1000` to run more seeds.
+/// For each seed, runs the cluster with faults, then stops the faults and checks that the replicas converge.
+/// `send_rate` is the probability per millisecond that a node gets a client request. The environment variable
+/// `EDDY_SEEDS` sets the number of seeds.
 fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_rate: f64) {
     let seeds = std::env::var("EDDY_SEEDS").map(|seed_count| seed_count.parse::<u64>());
     let mut total = EventCounts::default();
@@ -62,9 +66,12 @@ fn assert_replicas_agree(nodes: usize, replicas: usize, rates: FaultRates, send_
         total += cluster.counts;
     }
     eprintln!("{total:?}");
+    // Guard against a vacuous test: the runs must include many kills and many changes of the leader or the in-sync
+    // replicas.
     assert!(total.kills > 10, "{total:?}");
     assert!(total.record_changes > 20, "{total:?}");
-    // An overtaken batch needs three replicas: the leader, the follower that receives the batch, and the joining node.
+    // A join can overtake a batch only if there are at least three replicas: the leader, the follower that receives the
+    // batch, and the joining node.
     if replicas > 2 {
         assert!(total.joins > 10, "{total:?}");
         assert!(total.overtaken_by_join > 0, "{total:?}");
@@ -91,8 +98,8 @@ fn three_replicas_on_five_nodes_agree_under_random_faults() {
     assert_replicas_agree(5, 3, FAULTS, 0.01);
 }
 
-/// Random faults rarely make a join overtake a batch at a harmful moment, so the tests in `shard/follower.rs` also
-/// force that order.
+/// With random faults, a join rarely overtakes a batch at a moment when it could do harm. The tests in
+/// `shard/follower.rs` therefore also set up this case deliberately.
 #[test]
 fn three_replicas_agree_when_joins_overtake_batches() {
     assert_replicas_agree(3, 3, JOIN_FAULTS, 0.05);

@@ -1,5 +1,7 @@
-//! Tests of how a broker handles the outcomes of its proposals. A *proposal* asks lin-kv to change the record that
-//! names the leader and in-sync replicas of a shard (a group of keys).
+//! Tests how a broker handles the outcomes of its proposals.
+//!
+//! Each shard (a group of keys) has a *leadership record* in lin-kv. The record names the shard's leader and in-sync
+//! replicas. A *proposal* is a compare-and-set on that record: `from` is the expected record, and `to` is the new one.
 
 use std::time::Duration;
 
@@ -13,7 +15,7 @@ use crate::hardened::shard::PendingProposal;
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// Advances time, without any message from the other nodes, until the broker makes a proposal for shard 0.
+/// Advances time until the broker makes a proposal for shard 0. The broker receives no messages in the meantime.
 fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
     for _ in 0..200 {
         *now += TICK;
@@ -27,8 +29,11 @@ fn next_proposal(broker: &mut Broker, now: &mut Instant) -> Proposal {
     panic!("the broker made no proposal");
 }
 
-/// Creates a follower of `n0` that is not in sync. When `n0` is silent, such a follower proposes the unchanged record
-/// in order to fetch the current one.
+/// Creates the broker for `n2` in a three-node cluster. Shard 0 is led by `n0` and replicated to `n1`, so `n2` is not
+/// an in-sync replica.
+///
+/// If the leader stays silent, `n2` makes a proposal in which `to` equals `from`. Such a proposal changes nothing, but
+/// its reply contains the current record.
 fn out_of_sync_broker(now: Instant) -> Broker {
     let settings = Settings {
         replicas: 2,
@@ -56,7 +61,7 @@ fn proposal_is_retried_after_a_lin_kv_error() {
     assert_eq!(broker.shards[0].leadership, Some(current_record));
 }
 
-/// The outcome of a superseded proposal does not apply to the next proposal.
+/// A new proposal has replaced an old one. When the old proposal's outcome arrives, the new proposal must stay pending.
 #[test]
 fn late_outcome_does_not_clear_a_later_proposal() {
     let mut now = Instant::now();

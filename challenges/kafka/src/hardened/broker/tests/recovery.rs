@@ -1,4 +1,7 @@
-//! Tests that a cluster recovers from faults without new client requests.
+//! Tests that a cluster recovers from faults by itself, even if clients send no more requests.
+//!
+//! A *batch* is a message from one broker to another. A shard's *leadership record* names its leader and its in-sync
+//! replicas.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +14,8 @@ use crate::hardened::broker::Broker;
 use crate::hardened::wire::Batch;
 
 impl SingleBroker {
-    /// Advances time by `duration_ms` without delivering any messages. Returns the batches sent to `node`.
+    /// Advances time by `duration_ms`, during which the broker receives nothing. Returns the batches that the broker
+    /// sends to `node`.
     fn batches_sent_within(&mut self, duration_ms: u64, node: usize) -> Vec<Batch> {
         let tick = |_| {
             self.now += Duration::from_millis(10);
@@ -35,10 +39,13 @@ fn offset_committed_before_startup_is_replicated() {
     );
 }
 
+/// `n1` learns a committed offset from `n0`. It must relay the offset to `n2` in its next heartbeat, but must not send
+/// the offset back to `n0`.
 #[test]
 fn next_heartbeat_relays_offset_to_all_but_its_sender() {
     for (node, is_relayed) in [(0, false), (2, true)] {
         let mut n1 = SingleBroker::start(1, 3);
+        // Let 50 ms pass, during which both peers respond.
         n1.run_until_proposal(50, &[0, 2]);
         let offsets = BTreeMap::from([("k".into(), 5)]);
         n1.receive(
@@ -59,9 +66,8 @@ fn next_heartbeat_relays_offset_to_all_but_its_sender() {
     }
 }
 
-/// `n1` has become the leader, and then crashed and restarted without its data. `n0` has learned from lin-kv that `n1`
-/// leads, but only `n2` is in sync and can take over. `n0` must therefore send `n2` the record that names `n1` as the
-/// leader.
+/// `n0` learns from lin-kv that `n1` is the new leader. `n1` then restarts and loses its data. Only `n2` is in sync and
+/// can take over, so `n0` must send the new leadership record to `n2`.
 #[test]
 fn leadership_record_is_sent_to_successors_when_leader_dies() {
     let mut n0 = SingleBroker::start(0, 3);
@@ -69,6 +75,7 @@ fn leadership_record_is_sent_to_successors_when_leader_dies() {
         .leadership()
         .with_new_leader(member(1), vec![member(1), member(2)]);
     n0.broker.apply_leadership(0, new_record.clone(), n0.now);
+    // This batch comes from the second incarnation of `n1`, which shows that `n1` has restarted.
     n0.receive(1, empty_batch(2));
     let batches = n0.batches_sent_within(1100, 2);
     let announcement = (0, new_record);
@@ -79,8 +86,9 @@ fn leadership_record_is_sent_to_successors_when_leader_dies() {
     );
 }
 
-/// After a partition of 30 s, `n2` sends one acknowledgement, of either all messages or only the first. The long wait
-/// must not inflate the estimated round-trip time: if `n2` then falls silent, it must be considered dead within 1.3 s.
+/// After a partition of 30 s, `n2` sends a single acknowledgement. It covers all messages in one case, and only the
+/// first message in the other. The long wait must not inflate the estimated round-trip time. If `n2` then falls silent,
+/// `n0` must consider it dead within 1.3 s.
 #[test]
 fn long_partition_does_not_delay_the_next_failover() {
     for received in [u64::MAX, 1] {

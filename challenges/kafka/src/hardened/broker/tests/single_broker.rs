@@ -1,5 +1,7 @@
-//! A fixture with one broker, whose peers are simulated by the test. The tests use shard 0, the group of keys that `n0`
-//! leads initially.
+//! A test fixture with one real broker. Each test plays the part of the broker's peers.
+//!
+//! Keys are grouped into *shards*. The tests use shard 0, whose initial leader is `n0`. A shard's *leadership record*
+//! names its leader and its in-sync replicas. A node's *incarnation* is a number that increases on every restart.
 
 use std::time::Duration;
 
@@ -17,7 +19,7 @@ pub struct SingleBroker {
     pub now: Instant,
 }
 
-/// Returns the first incarnation of a node: the node as it is before any restart.
+/// Returns the identity of `node` in its first incarnation.
 pub fn member(node: usize) -> Member {
     Member {
         node,
@@ -25,7 +27,7 @@ pub fn member(node: usize) -> Member {
     }
 }
 
-/// Creates an empty batch from the given incarnation of a peer.
+/// Creates an empty batch whose sender has the given incarnation.
 pub fn empty_batch(incarnation: u64) -> Batch {
     Batch {
         incarnation,
@@ -34,7 +36,7 @@ pub fn empty_batch(incarnation: u64) -> Batch {
 }
 
 impl SingleBroker {
-    /// Starts a broker with a replication factor of three, and discards its initial messages.
+    /// Starts a broker with the default settings (three replicas per shard), and discards its initial messages.
     pub fn start(node: usize, node_count: usize) -> Self {
         let now = Instant::now();
         let mut broker = Broker::new(node, node_count, Settings::default());
@@ -43,26 +45,27 @@ impl SingleBroker {
         Self { broker, now }
     }
 
-    /// Returns the broker's current leadership record (the leader and the in-sync replicas) for shard 0.
+    /// Returns the broker's current leadership record for shard 0.
     pub fn leadership(&self) -> Leadership {
         let record = self.broker.shards[0].leadership.clone();
-        record.expect("the first incarnation knows a record")
+        record.expect("a broker that has never restarted has a leadership record")
     }
 
     pub fn receive(&mut self, node: usize, batch: Batch) {
         self.broker.receive(node, batch, self.now);
     }
 
-    /// Returns the batch that is due for `node`, or an empty batch if none is due. Discards the batches for other
-    /// nodes.
+    /// Returns the batch that the broker would now send to `node`, or an empty batch if there is none. Discards the
+    /// batches for other nodes.
     pub fn take_batch_for(&mut self, node: usize) -> Batch {
         let mut due_batches = self.broker.take_due_batches(self.now).into_iter();
         let addressed_batch = due_batches.find(|(to, _)| *to == node);
         addressed_batch.map(|(_, batch)| batch).unwrap_or_default()
     }
 
-    /// Advances time by up to `duration_ms`, during which only `responsive_nodes` acknowledge messages. Stops early if
-    /// the broker proposes a new record for shard 0, and returns that record. Returns `None` if it proposes none.
+    /// Advances time until the broker proposes a new leadership record for shard 0, and returns that record. Returns
+    /// `None` if the broker proposes none within `duration_ms`. Meanwhile, only `responsive_nodes` acknowledge the
+    /// broker's messages.
     pub fn run_until_proposal(
         &mut self,
         duration_ms: u64,
@@ -74,7 +77,7 @@ impl SingleBroker {
             self.broker.handle_timers(self.now);
             self.broker.take_due_batches(self.now);
             for &node in responsive_nodes {
-                // Acknowledge all messages at once.
+                // Acknowledgements are cumulative, so the highest message number acknowledges everything.
                 let received = u64::MAX;
                 self.receive(
                     node,

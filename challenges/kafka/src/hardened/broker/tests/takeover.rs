@@ -1,8 +1,9 @@
-//! Tests of when a broker proposes a new leadership record, and what it proposes. The record names the leader and the
-//! in-sync replicas, and the initial leader is `n0`.
+//! These tests check when a broker proposes a new leadership record, and what it proposes. The record names the leader
+//! and the in-sync replicas. Initially, `n0` is the leader, and `n0`, `n1` and `n2` are in sync.
 //!
-//! `SingleBroker::start` takes the broker's index and the cluster size. `run_until_proposal` takes a duration in
-//! milliseconds and the nodes that reply during that time. All other nodes are *silent*.
+//! `SingleBroker::start(1, 3)` starts the broker `n1` of a three-node cluster. `run_until_proposal(1000, &[2])` runs
+//! the broker for up to 1000 ms, during which only `n2` replies to it. Nodes that do not reply are *silent*.
+//! `member(1)` is the identity of `n1` in a record.
 
 use super::single_broker::{SingleBroker, empty_batch, member};
 
@@ -35,10 +36,11 @@ fn isolated_follower_does_not_take_over() {
     );
 }
 
+/// Followers try to take over one after another, 200 ms apart.
 #[test]
 fn takeovers_after_leader_restart_are_staggered() {
     let [mut n1, mut n2] = [1, 2].map(|node| SingleBroker::start(node, 3));
-    // A message from the second incarnation of `n0` shows that `n0` has restarted.
+    // Both followers receive a message from `n0` with incarnation number 2, which shows that `n0` has restarted.
     n1.receive(0, empty_batch(2));
     n2.receive(0, empty_batch(2));
     let proposed_leader = |node: &mut SingleBroker, duration_ms| {
@@ -50,25 +52,26 @@ fn takeovers_after_leader_restart_are_staggered() {
     assert_eq!(proposed_leader(&mut n2, 60), Some(member(2)));
 }
 
-/// The silent members `n0` and `n2` stay in the record, because they have the only other replicas of the committed
-/// entries.
+/// `n1` takes over while `n0` and `n2` are silent. The two silent nodes must stay in the in-sync set. Without them,
+/// `n1` would hold the only replica of the committed entries.
 #[test]
 fn takeover_keeps_silent_members_needed_for_quorum() {
     let record = SingleBroker::start(1, 4)
         .run_until_proposal(5000, &[3])
-        .expect("n3 can join");
+        .expect("n1 takes over, because n3 replies and can become its follower");
     assert_eq!(record.in_sync, [1, 0, 2].map(member));
 }
 
-/// If the minority acted first, two nodes that are partitioned from the other three would keep the leadership, and the
-/// majority could not accept sends.
+/// `n0` reaches only `n1`, so it is in a minority. It waits 4 s before it removes silent replicas, which gives the
+/// other three nodes time to take over. Without the wait, the minority would keep the leadership, and the majority
+/// could not accept `send` requests.
 #[test]
 fn minority_waits_for_the_majority_to_act_first() {
     let mut n0 = SingleBroker::start(0, 5);
     assert_eq!(n0.run_until_proposal(3500, &[1]), None);
     let record = n0
         .run_until_proposal(1000, &[1])
-        .expect("the majority is dead");
+        .expect("n0 stops waiting for the silent majority");
     assert_eq!(record.in_sync, [0, 1].map(member));
 }
 
@@ -76,12 +79,12 @@ fn minority_waits_for_the_majority_to_act_first() {
 fn leader_removes_a_silent_follower() {
     let record = SingleBroker::start(0, 3)
         .run_until_proposal(2000, &[2])
-        .expect("n1 is dead");
+        .expect("n0 proposes to remove the silent n1");
     assert_eq!(record.in_sync, [0, 2].map(member));
 }
 
-/// The leader is cut off from both followers. For a moment `n1` appears dead while `n2` appears alive, but only because
-/// `n2` was the last to reply.
+/// The leader loses contact with `n1`, and 450 ms later with `n2`. For a moment, `n1` therefore appears dead while `n2`
+/// still appears alive. The leader must not react by removing `n1`.
 #[test]
 fn isolated_leader_does_not_remove_followers() {
     let mut n0 = SingleBroker::start(0, 3);
